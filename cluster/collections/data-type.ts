@@ -30,6 +30,16 @@ export interface KeyState {
 /** Sorts after every element name. */
 export const AFTER_ALL = '\u0100';
 
+/** In a paged collection, the elements with lower names are the *head*, which every command needs. */
+export const FIRST_PAGE_NAME = '\x01';
+
+/** Loads the pages of a paged collection while a command runs. */
+export interface PageSource {
+  /** Loads the element if its row is in memory. Otherwise the command's run is a guess, and is repeated. */
+  require(name: string): void;
+  isGuessed(name: string): boolean;
+}
+
 /** The names in [from, to), of which a list or stream may lack elements. */
 export interface GapRange {
   readonly from: string;
@@ -44,6 +54,8 @@ export interface Gap {
   readonly ranges: readonly GapRange[];
   /** Set if a sorted set is read through its score index. */
   readonly blocks?: LoadedBlocks | undefined;
+  /** Set if the collection is loaded by name. */
+  readonly pages?: PageSource | undefined;
 }
 
 /** Reads the entries of a stream backwards, and keeps only its conclusion. */

@@ -51,6 +51,8 @@ export type Need =
    * the count.
    */
   | { readonly kind: 'names'; readonly names: readonly string[]; readonly isLookup: boolean }
+  /** The head of a paged collection (`FIRST_PAGE_NAME`), and the pages that a run has missed. */
+  | { readonly kind: 'pages'; readonly names: readonly string[] }
   | ({ readonly kind: 'scan' } & ScanRequest)
   /** A few elements, and an estimate of the count. */
   | { readonly kind: 'sample' }

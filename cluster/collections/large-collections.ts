@@ -17,6 +17,7 @@ import type { KeyState } from './data-type.js';
 import type { Need } from './key-command.js';
 import { dataTypeOf } from './key-command.js';
 import { hideByHeader } from './key-state.js';
+import { KnownHeads } from './known-heads.js';
 import type { LargeKey } from './large-key.js';
 import { APPLIED_PER_STEP, GROWN_KEPT_MAX, SYNC_TRIES_MAX } from './limits.js';
 import { isWorthExtending, LoadPolicy } from './load-policy.js';
@@ -52,6 +53,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
   readonly #quorum: QuorumDependencies;
   readonly #loader: NeedLoader;
   readonly #policy: LoadPolicy;
+  readonly #heads: KnownHeads;
   /** What is kept of a collection that was unloaded for its size, until its next load. */
   readonly #findings = new Map<
     string,
@@ -73,6 +75,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
     this.dumps = new CollectionDumps(quorum, options);
     this.preloader = makePreloader(this);
     const scans = new ScansByName(replica, world.random);
+    this.#heads = new KnownHeads(replica.elements);
     this.#policy = new LoadPolicy(replica, this.cache, scans, options);
     this.#loader = new NeedLoader(replica, this, this.#policy, scans);
   }
@@ -213,6 +216,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
     const { address } = rows;
     rows.isInUse = false;
     rows.log.source = NO_DOTS;
+    if (isIntact && rows.loader.isByName) this.#heads.keep(rows);
     // A collection over the limit is not cached. Commands then load only the elements that they name.
     const fits = (rows.runs?.size ?? rows.size) <= this.options.loadedElementsMax;
     if (isIntact && fits && rows.isCacheable && this.#quorum.replica.elements.isFollowed(address, rows.changed)) {
@@ -420,6 +424,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
   }
 
   #trackChanges(rows: ManyRows): ManyRows {
+    this.#heads.passTo(rows);
     if (rows.source.isLocal) this.#quorum.replica.elements.follow(rows.address, rows.changed);
     return rows;
   }

@@ -23,6 +23,8 @@ export const RELOADED = { bytesMin: 128 * 1024, withinMs: 5_000, trackedMax: 1_0
  */
 export const BY_NAME_COST = { elements: 128, bytes: 128 * 1024 } as const;
 export const BY_NAME_USES_MAX = 10_000;
+/** The paged collections whose head a node can find without reading a range. */
+export const KNOWN_HEADS_MAX = 10_000;
 /** From this multiple of the one-row element limit, commands that name their elements never load the others. */
 export const PARTIAL_LOAD_FACTOR = 20;
 /** Elements are loaded by name only if the unloaded elements outnumber the requested ones by this factor. */

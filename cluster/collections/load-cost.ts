@@ -5,7 +5,7 @@ import type { Need } from './key-command.js';
 import type { LargeKey } from './large-key.js';
 import { PARTIAL_LOAD_FACTOR } from './limits.js';
 
-const BOUNDED: readonly Need['kind'][] = ['clock', 'removal', 'names', 'sample', 'dump', 'entries'];
+const BOUNDED: readonly Need['kind'][] = ['clock', 'removal', 'names', 'pages', 'sample', 'dump', 'entries'];
 
 /** Whether the needs may take this node through much of a collection that its leader probably has in memory. */
 export function isCostlyAwayFromLeader(key: LargeKey, needs: readonly Need[], oneRowElementsMax: number): boolean {

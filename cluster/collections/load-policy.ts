@@ -101,6 +101,7 @@ export class LoadPolicy {
   }
 
   #canLoadByName({ address, leaderRows, orderLoads = 0, remoteLeader }: LargeKey, need: Need, count: number): boolean {
+    if (need.kind === 'pages') return true;
     if (need.kind === 'order')
       return (
         !this.#costsTooManyRuns(address, count, orderLoads) &&
@@ -138,8 +139,8 @@ export class LoadPolicy {
  */
 export function isWorthExtending({ loader, log, onlyServes, runs, scans }: ManyRows, needs: readonly Need[]): boolean {
   const isServed = (need: Need): boolean =>
-    need.kind === 'scan' || need.kind === 'order'
-      ? onlyServes === undefined && scans !== undefined
+    need.kind === 'scan' || need.kind === 'order' || need.kind === 'pages'
+      ? onlyServes === undefined && (scans !== undefined || need.kind === 'pages')
       : need.kind === 'names' && need.names.length > 0 && (need.isLookup || onlyServes !== 'lookups');
   return log.length > 0 || runs !== undefined || loader.blocks !== undefined || needs.every(isServed);
 }

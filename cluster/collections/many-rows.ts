@@ -13,7 +13,7 @@ import type { Element } from '../versioning/collection.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import { decodeHeader } from '../versioning/large-collection.js';
 import type { ElementWrite } from '../versioning/merging/element-entries.js';
-import type { DataType, Gap, KeyState } from './data-type.js';
+import { type DataType, FIRST_PAGE_NAME, type Gap, type KeyState } from './data-type.js';
 import { ElementExpiries } from './element-expiries.js';
 import { elementsIn, writtenSingle } from './element-rows.js';
 import { ElementRuns } from './element-runs.js';
@@ -136,6 +136,7 @@ export class ManyRows extends LiveValue {
     if (this.estimatedSize !== undefined) return need.kind === 'sample' ? 'yes' : 'no';
     if (!loader.isByName) return need.kind === 'all' && !loader.isComplete ? 'no' : 'yes';
     if (need.kind === 'scan') return this.scans?.has(need.cursor) === true ? 'yes' : 'no';
+    if (need.kind === 'pages') return this.onlyServes === undefined && loader.loadHead() ? 'yes' : 'no';
     if (need.kind !== 'names' && need.kind !== 'order') return 'no';
     if (loader.blocks === undefined) return need.kind === 'names' ? this.#coversNames(need.names, need.isLookup) : 'no';
     // A row that has changed would contradict the loaded blocks.
@@ -199,6 +200,8 @@ export class ManyRows extends LiveValue {
   dirtyRows({ changes, writes }: Drained): DirtyRow[] {
     const { address, runs } = this;
     if (this.log.hasExpiries) this.expiries.add(changes.values());
+    const { headNames } = this.loader;
+    if (headNames !== undefined) for (const name of changes.keys()) if (name < FIRST_PAGE_NAME) headNames.add(name);
     const rows: DirtyRow[] = [];
     const addRun = (name: string, written: Written): void => {
       rows.push({ address: address.element(name), name, written, element: undefined, writes: undefined, changes });

@@ -42,6 +42,15 @@ export class NeedLoader {
   /** Resolves to false if the collection must be loaded completely. */
   async loadParts(rows: ManyRows, needs: readonly Need[]): Promise<boolean | Failure> {
     const { address, loader } = rows;
+    const paged = needs.filter((need) => need.kind === 'pages');
+    const unread =
+      paged.length === 0
+        ? undefined
+        : await this.#loadPages(
+            rows,
+            paged.flatMap(({ names }) => names),
+          );
+    if (unread !== undefined) return unread;
     const scans = needs.filter((need) => need.kind === 'scan');
     const scanned = await this.scans.read(address, scans).catch(storeFailure);
     if ('code' in scanned) return scanned;
@@ -58,6 +67,16 @@ export class NeedLoader {
     const queries = ordered.flatMap(({ blocks }) => blocks ?? []);
     const isLoaded = await this.#blocks.load(rows, queries);
     return isLoaded === false || this.#blocks.isExact(rows) ? isLoaded : KEEPS_CHANGING;
+  }
+
+  async #loadPages(rows: ManyRows, names: readonly string[]): Promise<Failure | undefined> {
+    const head = await rows.loader.beginPages();
+    if ('code' in head) return head;
+    for (const part of chunksOf(new Set([...head, ...names]), LOAD_BATCH_SIZE)) {
+      const failure = await this.loadNamed(rows, part);
+      if (failure !== undefined) return failure;
+    }
+    return undefined;
   }
 
   async loadNamed(rows: ManyRows, names: readonly string[]): Promise<Failure | undefined> {

@@ -11,7 +11,21 @@ import type { ElementWrite, Intent } from '../versioning/merging/element-entries
 import type { Revision } from '../versioning/merging/revision.js';
 import type { Dot } from '../versioning/object.js';
 
+/** Who else may be writing a key right now. */
+export interface Writers {
+  /** This site's number. */
+  readonly site: number;
+  /** How many sites write the key: one, unless it is linked and has no home. */
+  readonly siteCount: number;
+  /** Whether the other side of a network partition within this site may write it too. */
+  readonly isPartitioned: boolean;
+  /** See `Horizon.mayConflict`. */
+  readonly mayConflict: boolean;
+}
+
 export interface DotSource {
+  /** Undefined outside a job. */
+  readonly writers?: Writers;
   /** Whether assigning an unchanged value must be a write, because a concurrent removal may exist (rule 5). */
   readonly rewritesUnchanged?: boolean;
   /** Whether no write to the key can be concurrent with this one, even if the network is partitioned right now. */

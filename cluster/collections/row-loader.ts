@@ -12,20 +12,28 @@ import type { ObjectBytes } from '../versioning/codec.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import type { VersionVector } from '../versioning/object.js';
 import { awaitsHeader, isHidden } from '../versioning/staged-rows.js';
-import type { GapNeed } from './data-type.js';
+import { FIRST_PAGE_NAME, type GapNeed, type PageSource } from './data-type.js';
 import { elementsIn } from './element-rows.js';
 import { GapLoader } from './gap-loader.js';
 import { END_BYTES, SAMPLE_ROWS } from './limits.js';
 import { type LoaderOptions, type LoadTarget, RowReader } from './row-reader.js';
+import { pagesIn } from './row-source.js';
 import type { LoadedBlocks } from './scores/loaded-blocks.js';
 import { keyOfElement } from './scores/score-keys.js';
 
 /** If a load fails, the target collection must be discarded. */
-export class RowLoader {
+export class RowLoader implements PageSource {
   /** How many elements are not loaded. */
   unloadedCount = 0;
   /** Set while a sorted set is read through its score index. */
   blocks: LoadedBlocks | undefined;
+  /** Includes the names of all rows in the head of a paged collection. Undefined if they are not known. */
+  headNames: Set<string> | undefined;
+  /** The pages that the running command has taken for absent. */
+  readonly missed: string[] = [];
+  /** Those of all runs since the last load. They may have been written, so they are not loaded before the rollback. */
+  #guessed: Set<string> | undefined;
+  #hasHead = false;
   /** The rows of a sorted set that were loaded by name, until they override `blocks`. */
   #found: StoredRow[] = [];
   readonly #reader: RowReader;
@@ -117,6 +125,35 @@ export class RowLoader {
     return absent;
   }
 
+  /** Loads the head if its names are known and its rows are in memory. Returns whether it is loaded. */
+  loadHead(): boolean {
+    this.#hasHead ||= this.headNames !== undefined && this.loadNamed(this.headNames).length === 0;
+    return this.#hasHead;
+  }
+
+  /** Call before loading pages, once the runs that guessed are rolled back. Returns the names of the head. */
+  async beginPages(): Promise<Iterable<string> | Failure> {
+    this.#guessed = undefined;
+    if (this.headNames !== undefined) return this.headNames;
+    const names = new Set<string>();
+    for await (const rows of pagesIn(this.rows.source, { to: FIRST_PAGE_NAME, visibleOnly: true })) {
+      if ('code' in rows) return rows;
+      for (const { name } of rows) names.add(name);
+    }
+    this.headNames = names;
+    return names;
+  }
+
+  require(name: string): void {
+    if (this.hasNamed(name) || (!this.isGuessed(name) && this.loadNamed([name]).length === 0)) return;
+    this.#guessed = (this.#guessed ?? new Set<string>()).add(name);
+    this.missed.push(name);
+  }
+
+  isGuessed(name: string): boolean {
+    return this.#guessed?.has(name) === true;
+  }
+
   beginBlocks(blocks: LoadedBlocks): LoadedBlocks {
     this.blocks = blocks;
     this.#updateGap();
@@ -130,7 +167,7 @@ export class RowLoader {
         for (const element of this.#reader.elementsIn(name, object)) blocks.override(keyOfElement(element));
       this.unloadedCount = blocks.size - blocks.overridden.length;
     }
-    this.rows.setGap({ count: this.unloadedCount, ranges: [], blocks });
+    this.rows.setGap({ count: this.unloadedCount, ranges: [], blocks, pages: this });
   }
 
   async loadAll(): Promise<Failure | undefined> {

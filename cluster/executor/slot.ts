@@ -11,6 +11,7 @@ import type { LargeKey } from '../collections/large-key.js';
 import type { ManyRows } from '../collections/many-rows.js';
 import type { OneRow } from '../collections/one-row.js';
 import { withoutPendingRows } from '../collections/pending-rows.js';
+import type { Writers } from '../collections/rollback-log.js';
 import type { Removal, RemovedKey } from '../collections/row-removal.js';
 import type { RowSource } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
@@ -117,6 +118,14 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
   get rewritesUnchanged(): boolean {
     const { horizon, site } = this.quorum;
     return horizon.isPartitioned || (site.isShared(this.address) && !site.hasHome(this.address));
+  }
+
+  get writers(): Writers {
+    const { horizon, site } = this.quorum;
+    const { isPartitioned } = horizon;
+    const isShared = site.isShared(this.address);
+    const siteCount = isShared && !site.hasHome(this.address) ? site.count : 1;
+    return { site: site.number, siteCount, isPartitioned, mayConflict: isPartitioned || isShared };
   }
 
   get isSoleWriter(): boolean {

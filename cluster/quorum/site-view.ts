@@ -27,6 +27,8 @@ export class SiteView {
   /** Whether the site has or had links. A former site may still write its keys, and may be merged again. */
   wasLinked = false;
   number = 0;
+  /** The number of linked sites, including this one. */
+  count = 1;
   /** Longest prefix first. */
   homes: readonly HomeRule[] = [];
   /** Every site has all writes that any site acknowledged before this hybrid time. */

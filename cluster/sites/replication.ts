@@ -133,6 +133,7 @@ export class Replication {
     site.wasLinked = table.size > 1;
     site.id = registry.links.size > 0 ? id : undefined;
     site.number = site.isLinked ? registry.number : 0;
+    site.count = registry.links.size + 1;
     site.advanceHorizon(
       Math.min(this.#lowest('sent'), this.#lowest('spread')) - HORIZON_MARGIN_US,
       hybridClock.nowUs(),

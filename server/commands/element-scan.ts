@@ -6,6 +6,7 @@ import type { ScanStep } from '../../cluster/collections/data-type.js';
 import { isNameCursor } from '../../cluster/collections/key-command.js';
 import type { ElementMap, ScanPage } from '../datatypes/element-map.js';
 import type { KeyFunction } from '../datatypes/key-type.js';
+import { type NeededElements, scanned } from '../datatypes/needed-elements.js';
 import { INVALID_CURSOR, parseCursor, parseScanOptions } from './arguments/scan-arguments.js';
 
 /** Longest name or value that Redis allows in a listpack-encoded hash or sorted set. */
@@ -22,7 +23,7 @@ interface Scanned {
 interface ElementScan<T> {
   readonly check: (args: readonly Buffer[]) => string | undefined;
   readonly run: KeyFunction<T>['run'];
-  readonly scanIn: NonNullable<KeyFunction['scanIn']>;
+  readonly needs: NeededElements;
 }
 
 /**
@@ -53,11 +54,11 @@ export function elementScan<T extends Scanned>(
 ): ElementScan<T> {
   return {
     check: (args) => (parseCursor(args[2]) === undefined ? INVALID_CURSOR : undefined),
-    scanIn(args) {
+    needs: scanned((args) => {
       const options = parseScanOptions(args, 3, namesOnlyOption);
       // Invalid options make the command fail later, so load as little as possible.
       return { cursor: parseCursor(args[2]) ?? 0, count: typeof options === 'string' ? 1 : options.count };
-    },
+    }),
     run(open, { args, out, scans }) {
       // Redis validates the options only if the key exists.
       const options = parseScanOptions(open.size === 0 ? [] : args, 3, namesOnlyOption);

@@ -24,19 +24,16 @@ import type { Server } from './server.js';
 const ERROR = 45; // ASCII '-'
 
 /** A command definition with a key function in place of the handler. */
-interface KeyRow<T> extends Omit<CommandRow, 'run'> {
+interface KeyRow<T> extends Omit<CommandRow, 'run'>, Omit<KeyFunction<T>, 'type'> {
   /** Validates the arguments before the key is read, as Redis does. Returns an error message if they are invalid. */
   readonly check?: (args: readonly Buffer[]) => string | undefined;
-  readonly run: KeyFunction<T>['run'];
-  readonly scanIn?: KeyFunction['scanIn'];
-  readonly wrongType?: KeyFunction['wrongType'];
 }
 
 /** Defines a command whose first argument is the key. Its flags determine whether it reads or writes. */
-export function onKey<T>(type: DataType<T>, { run, check, scanIn, wrongType, ...row }: KeyRow<T>): CommandRow {
+export function onKey<T>(type: DataType<T>, { run, check, needs, onlyAdds, wrongType, ...row }: KeyRow<T>): CommandRow {
   const known = redisCommand(row.name);
   const flags = row.flags ?? known?.flags ?? [];
-  const onKey = namedFunction(row.name, { type, run, scanIn, wrongType });
+  const onKey = namedFunction(row.name, { type, run, needs, onlyAdds, wrongType });
   const isRandom = known?.tips?.includes('nondeterministic_output') === true;
   const handler = flags.includes('write') ? writeHandler(onKey) : readHandler(onKey, !isRandom);
   return {

@@ -6,7 +6,7 @@ import type { CommandRow, Handler } from './command.js';
 import { CommandError, caught, fail } from './command-error.js';
 import { onKey } from './on-key.js';
 
-interface ParsedRow<T, Parsed> extends Omit<CommandRow, 'run'> {
+interface ParsedRow<T, Parsed> extends Omit<CommandRow, 'run'>, Omit<KeyFunction, 'type' | 'run'> {
   /** May throw a `CommandError`, whose text is sent as latin1. */
   parse(args: readonly Buffer[]): Parsed;
   /** Like `KeyFunction.run`. Must not throw a `CommandError` or modify `parsed`. */

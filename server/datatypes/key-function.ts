@@ -36,7 +36,7 @@ import {
   WAS_MISSING,
 } from './key-facts.js';
 import { type KeyFunction, NOT_NEXT } from './key-type.js';
-import { accessesByName, accessesByOrder, elementsNeeded, onlyAdds } from './needed-elements.js';
+import { ANY_ELEMENT, type NeededElements } from './needed-elements.js';
 import { CHECKSUM, encodeSample, MOMENT, SAMPLE } from './sample.js';
 import { eachOf, joined } from './work.js';
 
@@ -94,15 +94,23 @@ let replies = new ReplyBuffer(new BufferPool());
 export interface NamedFunction extends KeyFunction {
   /** The lower-case command name. */
   readonly name: string;
+  readonly needs: NeededElements;
   readonly visitsAll: boolean;
   readonly readsOrder: boolean;
 }
 
 export function namedFunction(name: string, fn: KeyFunction): NamedFunction {
-  const { type, run, scanIn, wrongType } = fn;
-  const readsOrder = accessesByOrder(name);
-  const visitsAll = scanIn === undefined && !readsOrder && !accessesByName(name);
-  return { type, run, scanIn, wrongType, name, visitsAll, readsOrder };
+  const { type, run, needs = ANY_ELEMENT, onlyAdds, wrongType } = fn;
+  return {
+    type,
+    run,
+    needs,
+    onlyAdds,
+    wrongType,
+    name,
+    visitsAll: needs.kind === 'any',
+    readsOrder: needs.kind === 'order',
+  };
 }
 
 /** One invocation of a command. `requested` selects what the response includes from `key-facts.ts`. */
@@ -129,7 +137,7 @@ export class KeyRequest implements KeyCommand {
   }
 
   get merges(): boolean {
-    return onlyAdds(this.fn.name, this.args);
+    return this.fn.onlyAdds?.(this.args) === true;
   }
 
   get visitsAll(): boolean {
@@ -145,8 +153,7 @@ export class KeyRequest implements KeyCommand {
   }
 
   need(): Need {
-    const { name, scanIn } = this.fn;
-    return scanIn === undefined ? elementsNeeded(name, this.args) : { kind: 'scan', ...scanIn(this.args) };
+    return this.fn.needs.of(this.args);
   }
 
   run(

@@ -2,7 +2,7 @@
 
 import { closeCollection, closeString } from '../../cluster/collections/closing.js';
 import type { DataType, Gap, KeyState, ScanStep } from '../../cluster/collections/data-type.js';
-import type { ScanRequest, Work } from '../../cluster/collections/key-command.js';
+import type { Work } from '../../cluster/collections/key-command.js';
 import type { PackedElements } from '../../cluster/collections/packed/packed-elements.js';
 import type { MayTake } from '../../cluster/collections/pop-turn.js';
 import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
@@ -12,6 +12,7 @@ import { ElementList, type Elements } from '../../cluster/versioning/element-lis
 import { COLLECTION, LARGE } from '../../cluster/versioning/kinds.js';
 import { decodeHeader } from '../../cluster/versioning/large-collection.js';
 import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
+import type { NeededElements } from './needed-elements.js';
 
 /** The arguments and context of a command invocation. */
 export interface KeyCall {
@@ -43,8 +44,10 @@ export interface KeyFunction<T = unknown> {
   run(held: T, call: KeyCall): string | undefined | Work<string | undefined>;
   /** The error for a key of another type, if it is not the usual one. */
   readonly wrongType?: string | undefined;
-  /** For scan commands only: extracts the cursor and count from `KeyCall.args`. */
-  readonly scanIn?: ((args: readonly Buffer[]) => ScanRequest) | undefined;
+  /** What the command accesses of a large collection. The default is any element. */
+  readonly needs?: NeededElements | undefined;
+  /** Whether the command only adds elements without reading any, so that it merges with any state on other nodes. */
+  readonly onlyAdds?: ((args: readonly Buffer[]) => boolean) | undefined;
 }
 
 /** A collection loaded into memory for commands to run on. An empty collection is a missing key. */

@@ -1,5 +1,6 @@
 /** `GEOADD`, `GEODIST`, `GEOHASH`, `GEOPOS`. Locations are sorted set members with geohashes as scores. */
 
+import { LOOKED_UP } from '../../datatypes/needed-elements.js';
 import { fixedText } from '../../protocol/resp/number-text.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { type ZaddArguments, zaddRow } from '../../types/sorted-set/commands/zadd-zincrby-zrem.js';
@@ -50,6 +51,7 @@ export const geoMemberCommands: readonly CommandRow[] = [
   zaddRow({ name: 'geoadd', summary: 'Add members to a geospatial index, or update their positions' }, parseGeoadd),
   onParsed(SORTED_SET, {
     name: 'geodist',
+    needs: LOOKED_UP,
     summary: 'Measure how far apart two members are',
     parse: (args) => (args.length > 5 ? fail(SYNTAX_ERROR) : args.length === 4 ? 1 : readUnit(args[4])),
     run(members, unit, { args, out }) {
@@ -61,6 +63,7 @@ export const geoMemberCommands: readonly CommandRow[] = [
   }),
   onKey(SORTED_SET, {
     name: 'geohash',
+    needs: LOOKED_UP,
     complexity: COST,
     summary: 'Get the geohashes of members of a geospatial index',
     run(members, { args, out }) {
@@ -75,6 +78,7 @@ export const geoMemberCommands: readonly CommandRow[] = [
   }),
   onKey(SORTED_SET, {
     name: 'geopos',
+    needs: LOOKED_UP,
     complexity: COST,
     summary: 'Get the longitudes and latitudes of members of a geospatial index',
     run(members, { args, out }) {

@@ -1,5 +1,6 @@
 /** `GEOSEARCH`, `GEOSEARCHSTORE`, `GEORADIUS`, `GEORADIUSBYMEMBER` and their `_RO` variants. */
 
+import { ORDER, ORDER_AND_NAMED } from '../../datatypes/needed-elements.js';
 import type { KeySpec } from '../../protocol/catalog/described-command.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { SORTED_SET } from '../../types/sorted-set/sorted-set.js';
@@ -30,6 +31,7 @@ function writeMatches(out: ReplyBuffer, matches: readonly GeoMatch[], { shows, u
 function searchRow(name: string, summary: string, form: SearchForm): CommandRow {
   return onKey(SORTED_SET, {
     name,
+    needs: form.center === 'position' ? ORDER : ORDER_AND_NAMED,
     complexity: COST,
     summary,
     run(members, { args, out }) {

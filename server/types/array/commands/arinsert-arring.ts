@@ -15,6 +15,7 @@ import { INDEX_MAX, nameOfIndex, parseIndex } from '../names.js';
 import { ARRAY, type SparseArray } from '../sparse-array.js';
 import { writeRange } from './arset-arget-ardel.js';
 import { INVALID_INDEX, type IndexRange, writeIndex } from './indexes.js';
+import { NO_INDEX } from './needed-indexes.js';
 
 function parseRingSize(args: readonly Buffer[]): bigint {
   const size = integerOf(args[2], 'ERR invalid size');
@@ -119,6 +120,7 @@ export const arrayCursorCommands: readonly CommandRow[] = [
   }),
   onKey(ARRAY, {
     name: 'arnext',
+    needs: NO_INDEX,
     summary: 'Get the index that ARINSERT writes next',
     run({ next }, { out }) {
       if (next > INDEX_MAX) out.nullBulk();
@@ -128,6 +130,7 @@ export const arrayCursorCommands: readonly CommandRow[] = [
   }),
   onParsed(ARRAY, {
     name: 'arseek',
+    needs: NO_INDEX,
     summary: 'Set the index that ARINSERT and ARRING write next',
     parse: (args) => parseIndex(args[2], INDEX_MAX + 1n) ?? fail(INVALID_INDEX),
     run(array, next, { out }) {

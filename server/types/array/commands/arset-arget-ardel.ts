@@ -21,6 +21,7 @@ import {
   writeIndex,
   writePair,
 } from './indexes.js';
+import { CONSECUTIVE_INDEXES, LISTED_INDEXES, NO_INDEX, PAIRED_INDEXES } from './needed-indexes.js';
 
 /**
  * Maximum length of an `ARGETRANGE` range, as in Redis. Holes are returned as nulls, so the reply would otherwise be
@@ -70,6 +71,8 @@ export function* writeRange(out: ReplyBuffer, array: SparseArray, { start, end }
 export const arrayElementCommands: readonly CommandRow[] = [
   onParsed(ARRAY, {
     name: 'arset',
+    needs: CONSECUTIVE_INDEXES,
+    onlyAdds: () => true,
     complexity: 'O(M) for M indexes',
     summary: 'Set consecutive values of an array, starting at an index',
     parse: firstIndexOf,
@@ -82,6 +85,8 @@ export const arrayElementCommands: readonly CommandRow[] = [
   }),
   onParsed(ARRAY, {
     name: 'armset',
+    needs: PAIRED_INDEXES,
+    onlyAdds: () => true,
     complexity: 'O(M) for M indexes',
     summary: 'Set the values at several indexes of an array',
     parse: pairedIndexes('armset', 2),
@@ -94,6 +99,7 @@ export const arrayElementCommands: readonly CommandRow[] = [
   }),
   onKey(ARRAY, {
     name: 'arget',
+    needs: LISTED_INDEXES,
     summary: 'Get the value at an index of an array',
     run(array, { args, out }) {
       const index = parseIndex(args[2]);
@@ -104,6 +110,7 @@ export const arrayElementCommands: readonly CommandRow[] = [
   }),
   onKey(ARRAY, {
     name: 'armget',
+    needs: LISTED_INDEXES,
     complexity: 'O(M) for M indexes',
     summary: 'Get the values at several indexes of an array',
     *run(array, { args, out }) {
@@ -146,6 +153,7 @@ export const arrayElementCommands: readonly CommandRow[] = [
   }),
   onParsed(ARRAY, {
     name: 'ardel',
+    needs: LISTED_INDEXES,
     complexity: 'O(M) for M indexes',
     summary: 'Delete the values at some indexes of an array',
     parse: (args) => parseIndexes(args, 2) ?? fail(INVALID_INDEX),
@@ -179,6 +187,7 @@ export const arrayElementCommands: readonly CommandRow[] = [
   }),
   onKey(ARRAY, {
     name: 'arcount',
+    needs: NO_INDEX,
     summary: 'Count the values of an array',
     run: (array, { out }) => void out.integer(array.size),
   }),

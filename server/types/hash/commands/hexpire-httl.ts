@@ -6,6 +6,7 @@ import { NOT_AN_INTEGER } from '../../../commands/command-error.js';
 import { onKey } from '../../../commands/on-key.js';
 import type { KeyCall } from '../../../datatypes/key-type.js';
 import { HASH, type Keyed } from '../../../datatypes/keyed.js';
+import { LOOKED_UP, NAMED } from '../../../datatypes/needed-elements.js';
 
 const NO_FIELD = -2;
 const NO_EXPIRY = -1;
@@ -114,6 +115,7 @@ function readExpireOptions(args: readonly Buffer[]): { condition: string; fields
 function expireRow(name: string, units: Units, about: string): CommandRow {
   return onKey(HASH, {
     name,
+    needs: NAMED,
     summary: `Set the expiry of hash fields, ${about}`,
     complexity: EACH_FIELD,
     run(hash, call) {
@@ -136,6 +138,7 @@ function expireRow(name: string, units: Units, about: string): CommandRow {
 function timeRow(name: string, { msInUnit, isAbsolute }: Units, about: string): CommandRow {
   return onKey(HASH, {
     name,
+    needs: LOOKED_UP,
     summary: `Get the expiry of hash fields, ${about}`,
     complexity: EACH_FIELD,
     // A hash keeps its fields for the duration of a batch, so a field's expiry may just have passed.
@@ -152,6 +155,7 @@ export const fieldExpiryCommands: readonly CommandRow[] = [
   ...COMMAND_UNITS.map(([, time, units, about]) => timeRow(time, units, about)),
   onKey(HASH, {
     name: 'hpersist',
+    needs: NAMED,
     summary: 'Remove the expiry from fields of a hash',
     complexity: EACH_FIELD,
     run: (hash, call) =>

@@ -5,6 +5,7 @@ import type { CommandRow } from '../../../commands/command.js';
 import { SYNTAX_ERROR, wrongArity } from '../../../commands/command-error.js';
 import { onKey } from '../../../commands/on-key.js';
 import { HASH, type Keyed } from '../../../datatypes/keyed.js';
+import { NAMED } from '../../../datatypes/needed-elements.js';
 import { replySizeError } from '../../../datatypes/reply-size.js';
 import { eachOf } from '../../../datatypes/work.js';
 import { writeValue } from './field-replies.js';
@@ -106,6 +107,7 @@ const lengthsOf = (hash: Keyed, fields: readonly string[]) => fields.map((field)
 export const fieldOptionCommands: readonly CommandRow[] = [
   onKey(HASH, {
     name: 'hgetex',
+    needs: NAMED,
     keys: {
       first: 1,
       last: 1,
@@ -132,6 +134,7 @@ export const fieldOptionCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hsetex',
+    needs: NAMED,
     complexity: 'O(F) for F named fields',
     summary: 'Set fields of a hash and their expiry',
     check(args) {
@@ -156,6 +159,7 @@ export const fieldOptionCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hgetdel',
+    needs: NAMED,
     complexity: 'O(F) for F named fields',
     summary: 'Get and delete fields of a hash',
     *run(hash, { args, out }) {

@@ -1,4 +1,5 @@
 /** `HINCRBY` and `HINCRBYFLOAT`. The field keeps its expiry. */
+
 import { binaryText, bytesOfText } from '../../../../cluster/bytes/short-bytes.js';
 import {
   type Decimal,
@@ -12,6 +13,7 @@ import type { CommandRow } from '../../../commands/command.js';
 import { NOT_AN_INTEGER } from '../../../commands/command-error.js';
 import { onKey } from '../../../commands/on-key.js';
 import { HASH } from '../../../datatypes/keyed.js';
+import { NAMED } from '../../../datatypes/needed-elements.js';
 
 const ZERO: Decimal = { units: 0n, scale: 0 };
 const WOULD_OVERFLOW = 'ERR increment or decrement would overflow';
@@ -31,6 +33,7 @@ function sum(a: Decimal, b: Decimal): Decimal {
 export const hashNumberCommands: readonly CommandRow[] = [
   onKey(HASH, {
     name: 'hincrby',
+    needs: NAMED,
     summary: 'Increment the integer value of a hash field',
     check: (args) => (parseInteger(args[3]) === undefined ? NOT_AN_INTEGER : undefined),
     run(hash, { args, out }) {
@@ -47,6 +50,7 @@ export const hashNumberCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hincrbyfloat',
+    needs: NAMED,
     summary: 'Increment a hash field by a decimal number, exact to 17 decimals',
     check: (args) => floatError(args[3]),
     run(hash, { args, out }) {

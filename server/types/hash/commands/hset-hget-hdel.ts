@@ -7,6 +7,7 @@ import { elementScan, isPacked } from '../../../commands/element-scan.js';
 import { onKey } from '../../../commands/on-key.js';
 import type { KeyFunction } from '../../../datatypes/key-type.js';
 import { HASH, type Keyed } from '../../../datatypes/keyed.js';
+import { LOOKED_UP, NAMED, PAIRS } from '../../../datatypes/needed-elements.js';
 import { replySizeError } from '../../../datatypes/reply-size.js';
 import { eachOf, inSteps } from '../../../datatypes/work.js';
 import type { ReplyBuffer } from '../../../protocol/resp/reply-buffer.js';
@@ -46,6 +47,8 @@ const PACKED_FIELDS_MAX = 512;
 export const fieldCommands: readonly CommandRow[] = [
   onKey(HASH, {
     name: 'hset',
+    needs: PAIRS,
+    onlyAdds: () => true,
     complexity: 'O(F) for F named fields',
     summary: 'Set fields of a hash. Returns how many of them are new',
     check: pairsOnly('hset'),
@@ -53,6 +56,8 @@ export const fieldCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hmset',
+    needs: PAIRS,
+    onlyAdds: () => true,
     complexity: 'O(F) for F named fields',
     summary: 'Set fields of a hash',
     check: pairsOnly('hmset'),
@@ -60,6 +65,7 @@ export const fieldCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hsetnx',
+    needs: NAMED,
     summary: 'Set a field of a hash, only if it does not exist',
     run(hash, { args, out }) {
       const field = binaryText(args[2]);
@@ -69,6 +75,7 @@ export const fieldCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hget',
+    needs: LOOKED_UP,
     summary: 'Get the value of a field of a hash',
     run(hash, { args, out }) {
       writeValue(out, hash, binaryText(args[2]));
@@ -77,6 +84,7 @@ export const fieldCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hmget',
+    needs: LOOKED_UP,
     complexity: 'O(F) for F named fields',
     summary: 'Get the values of several fields of a hash',
     run(hash, { args, out }) {
@@ -93,17 +101,20 @@ export const fieldCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hdel',
+    needs: NAMED,
     complexity: 'O(F) for F named fields',
     summary: 'Delete fields of a hash. Returns the number removed',
     run: countFields((hash, field) => hash.delete(field)),
   }),
   onKey(HASH, {
     name: 'hexists',
+    needs: LOOKED_UP,
     summary: 'Check whether a hash has a field',
     run: countFields((hash, field) => hash.has(field)),
   }),
   onKey(HASH, {
     name: 'hlen',
+    needs: NAMED,
     summary: 'Count the fields of a hash',
     run(hash, { out }) {
       out.integer(hash.size);
@@ -112,6 +123,7 @@ export const fieldCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hstrlen',
+    needs: LOOKED_UP,
     summary: "Count the bytes in a hash field's value",
     run(hash, { args, out }) {
       out.integer(hash.get(binaryText(args[2]))?.length ?? 0);

@@ -14,6 +14,7 @@ const NOT_POSITIVE = 'ERR value is out of range, must be positive';
 function pushRow(name: string, isLeft: boolean, onlyIfExists: boolean, summary: string): CommandRow {
   return onKey(LIST, {
     name,
+    onlyAdds: () => !onlyIfExists,
     complexity: 'O(M) for M added elements',
     summary,
     run(list, { args, out }) {

@@ -3,6 +3,7 @@
 import type { CommandRow } from '../../../commands/command.js';
 import { elementScan, isPacked } from '../../../commands/element-scan.js';
 import { onKey } from '../../../commands/on-key.js';
+import { LOOKED_UP, NAMED } from '../../../datatypes/needed-elements.js';
 import { eachOf } from '../../../datatypes/work.js';
 import { type MemberSet, SET } from '../member-set.js';
 
@@ -12,6 +13,8 @@ const PACKED_MEMBERS_MAX = 128;
 export const memberCommands: readonly CommandRow[] = [
   onKey(SET, {
     name: 'sadd',
+    needs: NAMED,
+    onlyAdds: () => true,
     complexity: 'O(M) for M added elements',
     summary: 'Add members to a set. Returns how many of them are new',
     *run(set, { args, out }) {
@@ -25,6 +28,7 @@ export const memberCommands: readonly CommandRow[] = [
   }),
   onKey(SET, {
     name: 'srem',
+    needs: NAMED,
     complexity: 'O(M) for M named members',
     summary: 'Remove members from a set. Returns the number removed',
     *run(set, { args, out }) {
@@ -48,6 +52,7 @@ export const memberCommands: readonly CommandRow[] = [
   }),
   onKey(SET, {
     name: 'sismember',
+    needs: LOOKED_UP,
     summary: 'Check whether a set has a member',
     run(set, { args, out }) {
       out.integer(set.has(args[2].toString('latin1')) ? 1 : 0);
@@ -56,6 +61,7 @@ export const memberCommands: readonly CommandRow[] = [
   }),
   onKey(SET, {
     name: 'smismember',
+    needs: LOOKED_UP,
     complexity: 'O(M) for M named members',
     summary: 'Check whether a set has each of several members',
     run(set, { args, out }) {
@@ -66,6 +72,7 @@ export const memberCommands: readonly CommandRow[] = [
   }),
   onKey(SET, {
     name: 'scard',
+    needs: NAMED,
     summary: 'Count the members of a set',
     run(set, { out }) {
       out.integer(set.size);

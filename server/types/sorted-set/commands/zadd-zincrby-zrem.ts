@@ -6,6 +6,8 @@ import type { CommandRow } from '../../../commands/command.js';
 import { fail, SYNTAX_ERROR } from '../../../commands/command-error.js';
 import { onKey } from '../../../commands/on-key.js';
 import { onParsed } from '../../../commands/parsed-row.js';
+import type { KeyFunction } from '../../../datatypes/key-type.js';
+import { NAMED } from '../../../datatypes/needed-elements.js';
 import { NOT_A_FLOAT, parseDouble } from '../../../datatypes/parse-double.js';
 import { eachOf, ITEMS_PER_STEP } from '../../../datatypes/work.js';
 import { type Member, SORTED_SET } from '../sorted-set.js';
@@ -54,11 +56,12 @@ function newScore(current: number | undefined, score: number, options: ReadonlyS
 
 /** Builds a `ZADD`-like command whose arguments are parsed by `read`. */
 export function zaddRow(
-  row: Pick<CommandRow, 'name' | 'summary'>,
+  row: Pick<CommandRow, 'name' | 'summary'> & Pick<KeyFunction, 'onlyAdds'>,
   read: (args: readonly Buffer[]) => ZaddArguments,
 ): CommandRow {
   return onParsed(SORTED_SET, {
     ...row,
+    needs: NAMED,
     complexity: COST,
     parse: read,
     *run(members, { options, members: given }, { out }) {
@@ -86,14 +89,25 @@ export function zaddRow(
   });
 }
 
+const NUMBER = /^[-+]?(?:[\d.]|inf)/i;
+
+/** With options, `ZADD` depends on the existing members. */
+function hasNoOptions(args: readonly Buffer[]): boolean {
+  return NUMBER.test(args[2]?.toString('latin1') ?? '');
+}
+
 export const zaddCommands: readonly CommandRow[] = [
-  zaddRow({ name: 'zadd', summary: 'Add members to a sorted set, or update their scores' }, (args) => parseZadd(args)),
+  zaddRow(
+    { name: 'zadd', summary: 'Add members to a sorted set, or update their scores', onlyAdds: hasNoOptions },
+    (args) => parseZadd(args),
+  ),
   zaddRow(
     { name: 'zincrby', summary: 'Increment the score of a member of a sorted set. Returns the new score' },
     (args) => parseZadd(args, true),
   ),
   onKey(SORTED_SET, {
     name: 'zrem',
+    needs: NAMED,
     complexity: COST,
     summary: 'Remove members from a sorted set. Returns the number removed',
     *run(members, { args, out }) {

@@ -6,6 +6,7 @@ import { keyword } from '../../../commands/arguments/words.js';
 import type { CommandRow } from '../../../commands/command.js';
 import { onParsed } from '../../../commands/parsed-row.js';
 import type { KeyFunction } from '../../../datatypes/key-type.js';
+import { ORDER } from '../../../datatypes/needed-elements.js';
 import { type Member, SORTED_SET, type SortedSet } from '../sorted-set.js';
 import { writeMembers } from './member-replies.js';
 
@@ -21,6 +22,7 @@ function* popMembers(members: SortedSet, isMax: boolean, limit: number): Work<re
 function popRow(name: string, summary: string, isMax: boolean): CommandRow {
   return onParsed(SORTED_SET, {
     name,
+    needs: ORDER,
     complexity: POPPING_COST,
     summary,
     parse: parsePopCount,
@@ -43,6 +45,7 @@ function popRow(name: string, summary: string, isMax: boolean): CommandRow {
 /** The per-key step of `ZMPOP`, tried until a key is non-empty. Arguments: key, `MIN` or `MAX`, count. */
 export const popPairs: KeyFunction<SortedSet> = {
   type: SORTED_SET,
+  needs: ORDER,
   *run(members, { args: [, , end, count], out }) {
     yield* writeMembers(out, yield* popMembers(members, keyword(end) === 'MAX', Number(count)), true, true);
     return undefined;

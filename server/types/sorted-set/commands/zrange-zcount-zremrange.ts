@@ -2,6 +2,7 @@
 
 import type { CommandRow } from '../../../commands/command.js';
 import { onParsed } from '../../../commands/parsed-row.js';
+import { ORDER } from '../../../datatypes/needed-elements.js';
 import { SORTED_SET, type SortedSet } from '../sorted-set.js';
 import { writeMembers } from './member-replies.js';
 import { parseLexBounds, parseScoreBounds, type RangeForm, readRange, readRanks } from './range-arguments.js';
@@ -15,6 +16,7 @@ type ReadBounds = (min: Buffer, max: Buffer) => Bounds;
 function rangeRow(row: Named, form: RangeForm): CommandRow {
   return onParsed(SORTED_SET, {
     ...row,
+    needs: ORDER,
     complexity: 'O(log(N)+M) to return M of N members, once the set is loaded or indexed',
     parse: (args) => readRange(args, form),
     *run(members, { section, withScores }, { out }) {
@@ -28,6 +30,7 @@ function rangeRow(row: Named, form: RangeForm): CommandRow {
 function countRow(row: Named, read: ReadBounds): CommandRow {
   return onParsed(SORTED_SET, {
     ...row,
+    needs: ORDER,
     complexity: COUNT_COST,
     parse: ([, , min, max]) => read(min as Buffer, max as Buffer),
     run(members, bounds, { out }) {
@@ -42,6 +45,7 @@ type FindSection = (members: SortedSet) => RankRange;
 function removalRow(row: Named, read: (min: Buffer, max: Buffer) => FindSection): CommandRow {
   return onParsed(SORTED_SET, {
     ...row,
+    needs: ORDER,
     complexity: 'O(M*log(N)) to remove M of N members, once the set is loaded or indexed',
     parse: ([, , min, max]) => read(min as Buffer, max as Buffer),
     *run(members, find, { out }) {

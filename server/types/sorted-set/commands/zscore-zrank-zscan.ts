@@ -5,6 +5,7 @@ import type { CommandRow } from '../../../commands/command.js';
 import { SYNTAX_ERROR, wrongArity } from '../../../commands/command-error.js';
 import { elementScan, isPacked } from '../../../commands/element-scan.js';
 import { onKey } from '../../../commands/on-key.js';
+import { LOOKED_UP, NAMED, ORDER_AND_NAMED } from '../../../datatypes/needed-elements.js';
 import { doubleText } from '../../../protocol/resp/number-text.js';
 import type { ReplyBuffer } from '../../../protocol/resp/reply-buffer.js';
 import { SORTED_SET, type SortedSet } from '../sorted-set.js';
@@ -23,6 +24,7 @@ function writeScore(members: SortedSet, name: Buffer, out: ReplyBuffer): void {
 function rankRow(name: string, summary: string, isReverse: boolean): CommandRow {
   return onKey(SORTED_SET, {
     name,
+    needs: ORDER_AND_NAMED,
     complexity: RANK_COST,
     summary,
     check(args) {
@@ -53,6 +55,7 @@ function scannedScore(score: number): Buffer {
 export const memberCommands: readonly CommandRow[] = [
   onKey(SORTED_SET, {
     name: 'zcard',
+    needs: NAMED,
     summary: 'Count the members of a sorted set',
     run(members, { out }) {
       out.integer(members.size);
@@ -61,6 +64,7 @@ export const memberCommands: readonly CommandRow[] = [
   }),
   onKey(SORTED_SET, {
     name: 'zscore',
+    needs: LOOKED_UP,
     summary: 'Get the score of a member of a sorted set',
     run(members, { args, out }) {
       writeScore(members, args[2] as Buffer, out);
@@ -69,6 +73,7 @@ export const memberCommands: readonly CommandRow[] = [
   }),
   onKey(SORTED_SET, {
     name: 'zmscore',
+    needs: LOOKED_UP,
     complexity: 'O(M) for M named members',
     summary: 'Get the scores of members of a sorted set',
     run(members, { args, out }) {

@@ -133,6 +133,8 @@ function setLast(stream: Stream, { id, added, deletedId }: XsetidArguments, { ou
 export const entryCommands: readonly CommandRow[] = [
   onParsed(STREAM, {
     name: 'xadd',
+    // With options or an ID, it depends on the existing entries.
+    onlyAdds: (args) => args[2]?.toString('latin1') === '*',
     keys: {
       ...{ first: 1, last: 1, step: 1, flags: ['RW', 'update'] },
       notes: 'UPDATE instead of INSERT because of the optional trimming feature',

@@ -1,0 +1,109 @@
+/**
+ * HOT PATH. A collection with a few elements of metadata, the *head*, from which commands compute the names of its
+ * other elements, the *pages*. Such commands declare `needs: PAGES`, and load only the pages that they get.
+ */
+
+import type { Gap, PageSource } from '../../cluster/collections/data-type.js';
+import { FIRST_PAGE_NAME } from '../../cluster/collections/data-type.js';
+import { LOADED_ELEMENT_BYTES } from '../../cluster/collections/limits.js';
+import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
+import type { Element } from '../../cluster/versioning/collection.js';
+import type { Elements } from '../../cluster/versioning/element-list.js';
+import type { LoadedCollection } from './key-type.js';
+
+/** Names before `FIRST_PAGE_NAME` belong to the head. */
+export class Paged implements LoadedCollection {
+  /** Increases whenever the head changes, so that what was derived from it can be cached. */
+  headVersion = 0;
+  bytes = 0;
+  readonly #head = new Map<string, Element>();
+  readonly #pages = new Map<string, Element>();
+  #unloadedCount = 0;
+  #source: PageSource | undefined;
+
+  constructor(
+    elements: Elements,
+    readonly log: RollbackLog,
+  ) {
+    for (const element of elements) this.#set(element.name, element);
+  }
+
+  get size(): number {
+    return this.#head.size + this.#pages.size + this.#unloadedCount;
+  }
+
+  /** In no particular order. */
+  head(): Iterable<Element> {
+    return this.#head.values();
+  }
+
+  /**
+   * A page that is not in memory counts as absent, and the command is rerun once it is loaded. A command should go on
+   * to get its other pages, so that one load serves them all.
+   */
+  get(name: string): Element | undefined {
+    if (name < FIRST_PAGE_NAME) return this.#head.get(name);
+    this.#source?.require(name);
+    return this.#pages.get(name);
+  }
+
+  /** Whether `get` has only guessed that this page is absent. */
+  isGuessed(name: string): boolean {
+    return this.#source?.isGuessed(name) === true;
+  }
+
+  set(name: string, value: Buffer): void {
+    this.#set(name, this.log.element(name, value, this.get(name)));
+  }
+
+  /** Stores `value`, the result of adding `by` to the element. */
+  increase(name: string, value: Buffer, by: string): void {
+    this.#set(name, this.log.incremented(name, value, this.get(name), by));
+  }
+
+  /** Writes an element as it is, so that it survives a concurrent removal. */
+  rewrite(element: Element): void {
+    this.#set(element.name, this.log.reassigned(element));
+  }
+
+  delete(name: string): void {
+    const existing = this.get(name);
+    if (existing === undefined) return;
+    this.log.deleted(existing);
+    this.#set(name, undefined);
+  }
+
+  setGap(gap: Gap | undefined): void {
+    this.#unloadedCount = gap?.count ?? 0;
+    this.#source = gap?.pages;
+  }
+
+  applyChanges(changes: ElementChanges): void {
+    for (const [name, element] of changes) this.#set(name, element);
+  }
+
+  /** The loaded elements, in name order. */
+  elements(): Element[] {
+    return [...this.#head.values(), ...this.#pages.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  each(): Iterable<Element> {
+    return this.elements();
+  }
+
+  copy(elements: readonly Element[]): void {
+    for (const { name, value } of elements) this.set(name, value);
+  }
+
+  #set(name: string, element: Element | undefined): void {
+    const part = name < FIRST_PAGE_NAME ? this.#head : this.#pages;
+    if (part === this.#head) this.headVersion++;
+    this.bytes += bytesOf(element) - bytesOf(part.get(name));
+    if (element === undefined) part.delete(name);
+    else part.set(name, element);
+  }
+}
+
+function bytesOf(element: Element | undefined): number {
+  return element === undefined ? 0 : LOADED_ELEMENT_BYTES + element.name.length + element.value.length;
+}
