@@ -19,6 +19,7 @@ import { Horizon } from '../quorum/horizon.js';
 import { LeaseGrants } from '../quorum/leases/lease-grants.js';
 import { ReadLeases } from '../quorum/leases/read-leases.js';
 import { SiteView } from '../quorum/site-view.js';
+import { TypeGate } from '../quorum/type-gate.js';
 import { canAcknowledge, weakestRule } from '../quorum/write-rule.js';
 import { WritesInFlight } from '../quorum/writes-in-flight.js';
 import { HASH_BYTES } from '../repair/anti-entropy/merkle-tree.js';
@@ -179,6 +180,7 @@ export class QuorumServices {
       paths: newPathCounts(),
       thresholds,
       sizes: base.sizes,
+      types: new TypeGate(upgrade),
       getLatency: this.throttle.wrapRecorder(world.latencies.recorder('coordinator get')),
       putLatency: this.throttle.wrapRecorder(world.latencies.recorder('coordinator put')),
       isMember,

@@ -9,6 +9,8 @@ import { OneRow } from '../collections/one-row.js';
 import type { Failure } from '../failure.js';
 import { rowOf } from '../types/table.js';
 import { tombstoneOf } from '../updates/update-kind.js';
+import { typeRowOf } from '../versioning/collection.js';
+import { COLLECTION } from '../versioning/kinds.js';
 import { vacantHeader } from '../versioning/merging/header-write.js';
 import { isKnownEmpty, mayDelete, mayDeleteAfterRead } from './empty-collections.js';
 import { mayRemove, NEEDS_CLOCK, type OpeningRun, openValue } from './open-value.js';
@@ -134,8 +136,16 @@ function finishCommand(
   }
   let failure: Failure | undefined;
   if (live instanceof OneRow) {
-    if (staysLive) slot.oneRow = live;
-    else if (live.isChanged) failure = batch.replace(slot, live.encode(), live.lastDot.counter);
+    const { types } = batch.deps.quorum;
+    const { name } = live.type;
+    if (staysLive && name !== undefined) {
+      if (length === 0 && live.held.newest === undefined) failure = types.refusal(name);
+      if (failure === undefined) slot.oneRow = live;
+    } else if (live.isChanged) {
+      const written = live.encode();
+      if (written.kind === COLLECTION) failure = types.refusal(typeRowOf(written.value).name);
+      failure ??= batch.replace(slot, written, live.lastDot.counter);
+    }
   } else if (!staysLive && live instanceof ManyRows) {
     // This can also follow a read, if all elements have expired or a concurrent deletion has hidden them.
     const isRemoved = live.log.length > length || mayDeleteAfterRead(batch, slot);

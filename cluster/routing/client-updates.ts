@@ -56,6 +56,11 @@ export class ClientUpdates {
 
   /** See `Keys.command`. */
   command(address: Address, request: CommandRequest, done: CommandDone, read: LargeRead | undefined): void {
+    // A leader of an earlier release would not know the command.
+    const refusal = Buffer.isBuffer(request)
+      ? undefined
+      : this.batcher.node.quorum.types.clusterRefusal(request.type?.name);
+    if (refusal !== undefined) return done(refusal, undefined);
     const { order } = this;
     const isNext = read?.isContinuation === true;
     const isFree = !isNext && order.isUnused(address);

@@ -58,7 +58,9 @@ export class Admission {
     rpc.on(calls.survey, () => this.#surveyNode());
     mesh.on(calls.survey, () => this.survey());
     rpc.on(calls.join, (request) => this.#exclusively(() => this.#admit(request)));
-    mesh.handlers.on(calls.join, (request) => {
+    mesh.handlers.on(calls.join, async (request, from) => {
+      // A linked site has only passed the request on.
+      if (from.site === undefined) await this.#checkTypes(request, from);
       if (registry.lowestSite !== registry.state.id) return mesh.call(registry.lowestSite, calls.join, request);
       const [first] = membership
         .nodes()
@@ -138,10 +140,24 @@ export class Admission {
     const { join } = this.node.calls;
     await this.#patterns.agreeWith(send);
     const survey = await this.survey();
+    if (survey.hasRows) await this.mesh.versions.checkSites(send);
     const { greeting, sites } = await invoke(send, join, { survey, merges }).catch((error: unknown) => {
       throw asLinkError(error).message === `unknown call ${join.code}` ? new LinkError(OTHERS_ARE_OLDER) : error;
     });
     return { greeting, sites: [...sites, survey] };
+  }
+
+  /** Sites without data may link to an earlier release. They then create no keys of a type that it lacks. */
+  async #checkTypes(request: JoinRequest, joiner: SiteConnection): Promise<void> {
+    if (await this.mesh.versions.knowsTypes(joiner.send)) return;
+    if ((await this.#surveyAll()).some(({ hasRows }) => hasRows)) refuseOldSite(request);
+  }
+
+  /** This site's survey comes first. */
+  #surveyAll(): Promise<Survey[]> {
+    const { calls, registry } = this.node;
+    const others = Array.from(registry.links.keys(), (site) => this.mesh.call(site, calls.survey, null));
+    return Promise.all([this.survey(), ...others]);
   }
 
   #surveyNode(): Survey {
@@ -172,15 +188,14 @@ export class Admission {
   }
 
   async #admit(request: JoinRequest): Promise<Admitted> {
-    const { calls, registry } = this.node;
+    const { registry } = this.node;
     const { name } = request.survey;
     if ([...registry.links.values()].some((site) => site.name === name))
       throw new LinkError(
         `a site is already named ${name}: to replace it, first run link remove ${name} --lost at a linked site`,
       );
     if (registry.links.size + 1 >= SITES_MAX) throw new LinkError(`at most ${SITES_MAX} sites can be linked`);
-    const others = Array.from(registry.links.keys(), (site) => this.mesh.call(site, calls.survey, null));
-    const surveys = await Promise.all([this.survey(), ...others]);
+    const surveys = await this.#surveyAll();
     const refusal = surveys.map((site) => this.refusal(request, site)).find(Boolean);
     if (refusal !== undefined) throw new LinkError(refusal);
     if (registry.links.size === 0) await this.#becomeFirstSite(surveys[0]);

@@ -198,6 +198,11 @@ export type UpgradeStage = (typeof UPGRADE_STAGES)[number];
 /** See `upgrade-stage.ts`. Release 1.1.0 knows only the first call, and earlier releases neither. */
 export const UPGRADE_STAGE = { code: 20, request: NO_FIELDS, response: enumOf<UpgradeStage>(UPGRADE_STAGES) };
 export const READS_ALL_ROWS = { code: 24, request: NO_FIELDS, response: NO_FIELDS };
+/**
+ * Responds with the protocol version that the site has finalized or, with the flag, the lowest among it and its links.
+ * Unknown to release 1.2.0.
+ */
+export const FINALIZED_VERSION = call(26, FLAG, U16);
 
 export type SiteCalls = ReturnType<typeof siteCalls>;
 

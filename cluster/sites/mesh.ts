@@ -8,7 +8,7 @@ import type { SizeLimits } from '../size-limits.js';
 import type { SiteId } from '../versioning/actor.js';
 import { UNAUTHENTICATED_LINKS_MAX } from '../wire/limits.js';
 import { LINK_REFUSED, RateLimitedLog } from '../wire/rate-limited-log.js';
-import type { Greeting } from './calls.js';
+import { FINALIZED_VERSION, type Greeting } from './calls.js';
 import { type LinkEndpoint, SiteConnection } from './connection.js';
 import type { Greetings } from './greetings.js';
 import { PING_MS } from './limits.js';
@@ -16,6 +16,7 @@ import { LostLinks } from './lost-links.js';
 import { asLinkError, type Call, CallHandlers, invoke, LinkError } from './rpc.js';
 import type { SiteNode } from './site-node.js';
 import { SiteSizes } from './site-sizes.js';
+import { SiteVersions } from './site-versions.js';
 import { checkUpgradeStage, serveUpgradeStage } from './upgrade-stage.js';
 
 const NO_SECRET = 'no other node is connected, and this node has no link-secret-file';
@@ -26,6 +27,7 @@ export class Mesh {
   /** Why the last attempt to connect to each site failed. */
   readonly failures = new Map<SiteId, { readonly state: 'down' | 'refused'; readonly reason: string }>();
   readonly lostLinks: LostLinks;
+  readonly versions: SiteVersions;
   readonly #connections = new Set<SiteConnection>();
   readonly #dialling = new Set<SiteId>();
   readonly #endpoint: LinkEndpoint;
@@ -47,6 +49,7 @@ export class Mesh {
     this.#endpoint = { world, options, frameBytesMax, handle: (bytes, from) => this.handlers.handle(bytes, from) };
     this.#transport = options.transport ?? world.transport;
     this.#quietLog = new RateLimitedLog(world.clock, world.log);
+    this.versions = new SiteVersions(node, this);
     this.lostLinks = new LostLinks(node);
     rpc.on(calls.relay, ({ site, bytes }) => this.#sendDirectly(site, bytes));
     this.handlers.on(calls.greet, async (greeting, connection) => {
@@ -58,6 +61,7 @@ export class Mesh {
       return greetings.greetingFor(greeting.from);
     });
     this.handlers.on(calls.valueBytesMax, this.#sizes.answer);
+    this.handlers.on(FINALIZED_VERSION, this.versions.answer);
     serveUpgradeStage(node, this.handlers);
   }
 
@@ -189,6 +193,7 @@ export class Mesh {
       connection.site = site;
       this.failures.delete(site);
       void this.#sizes.ask(site);
+      this.versions.recheck();
     };
     connection.greeted = check()
       .catch((error: unknown) => this.#refuse(connection, site, asLinkError(error).message))
@@ -225,6 +230,7 @@ export class Mesh {
       if (site !== undefined) this.#fail(site, 'down', connection.error.message);
     }
     this.#sizes.recheck();
+    this.versions.recheck();
     this.connectAll();
   }
 

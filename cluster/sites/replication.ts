@@ -94,6 +94,11 @@ export class Replication {
       }
     }
     this.#isStarting = false;
+    const { versions } = registry.state;
+    this.node.types.sites = Array.from(registry.links, ([site, { name }]) => ({
+      name,
+      version: versions?.get(site) ?? 0,
+    }));
     this.node.site.homes = homeRules(registry.state, this.node.keyspaces);
     replica.onKeyWritten('sites', senders.size > 0 ? this.log.written : undefined);
     this.#updateView();

@@ -9,6 +9,7 @@ import {
   listOf,
   mapOf,
   TEXT,
+  trailing,
   U8,
   U16,
   U64,
@@ -74,6 +75,8 @@ export interface SiteState {
   readonly removedBy: readonly SiteId[];
   /** The horizon at the hybrid time `at`, and an earlier horizon that has outlasted a grace period. */
   readonly checkpoint: { readonly at: number; readonly horizon: number; readonly reapableBefore: number };
+  /** The protocol versions that other sites have finalized. Absent until this site has finalized version 17. */
+  readonly versions?: ReadonlyMap<SiteId, number> | undefined;
 }
 
 export const NO_SITE = '00'.repeat(ACTOR_BYTES) as SiteId;
@@ -119,6 +122,7 @@ export const SITE_STATE = fieldsOf<SiteState>({
   progress: mapOf(SITE_ID, fieldsOf<LinkProgress>({ sent: U64, received: U64, spread: U64 })),
   removedBy: listOf(SITE_ID),
   checkpoint: CHECKPOINT,
+  versions: trailing(mapOf(SITE_ID, U16)),
 });
 
 /** Commutative, associative and idempotent. Returns `a` itself if `b` has nothing new. */
@@ -135,6 +139,7 @@ export function joinSiteStates(a: SiteState, b: SiteState): SiteState {
     progress: joinMaps(a.progress, b.progress, joinProgress),
     removedBy: [...new Set([...a.removedBy, ...b.removedBy])].sort(),
     checkpoint: later(CHECKPOINT, a.checkpoint, b.checkpoint, a.checkpoint.at - b.checkpoint.at),
+    versions: a.versions && b.versions ? joinMaps(a.versions, b.versions, Math.max) : (a.versions ?? b.versions),
   };
   return encode(SITE_STATE, joined).equals(encode(SITE_STATE, a)) ? a : joined;
 }

@@ -29,6 +29,7 @@ export class Upgrade implements Features {
   readonly #versionMax: number;
   #finalizedVersion: number;
   #isCurrent: boolean;
+  #peers: PeerSet | undefined;
 
   private constructor(store: Store, log: Log, finalizedVersion: number, versionMax: number, isCurrent: boolean) {
     this.#store = store;
@@ -75,6 +76,11 @@ export class Upgrade implements Features {
     return Math.max(this.#finalizedVersion, VERSION_MIN);
   }
 
+  /** 0 until the node knows whether its cluster is new. */
+  get finalizedVersion(): number {
+    return this.#finalizedVersion;
+  }
+
   has(feature: Feature): boolean {
     return this.#finalizedVersion >= FEATURE_VERSIONS[feature];
   }
@@ -111,6 +117,7 @@ export class Upgrade implements Features {
    * cluster needs only a majority, because a founder that has yet to start has no earlier release to go back to.
    */
   watch(peers: PeerSet): void {
+    this.#peers = peers;
     const newPeers = new Set<Peer>();
     const check = (): void => {
       if (this.#finalizedVersion === this.#versionMax) return;
@@ -145,11 +152,19 @@ export class Upgrade implements Features {
     check();
   }
 
-  /** Serves `QUERY_KIND.finalizedVersion`. */
-  readonly answer: QueryResponder = (_from, _body, respond) => respond(u16(this.#finalizedVersion));
+  /** Serves `QUERY_KIND.finalizedVersion`. A request that is not empty has the version that its sender has finalized. */
+  readonly answer: QueryResponder = (_from, body, respond) => {
+    if (body.length >= 2) this.#finalize(Math.min(body.readUInt16LE(0), this.#versionMax));
+    respond(u16(this.#finalizedVersion));
+  };
 
   #finalize(version: number): void {
     if (version <= this.#finalizedVersion) return;
+    // A peer that cannot reach all nodes would otherwise store rows of a new type in a directory that an earlier
+    // release still opens.
+    if (this.#finalizedVersion !== NEW && version >= FEATURE_VERSIONS.extendedTypes)
+      for (const peer of this.#peers?.values() ?? [])
+        if (peer.reachable()) void queryPeer(peer, QUERY_KIND.finalizedVersion, u16(version));
     this.#finalizedVersion = version;
     this.#store.write([{ key: FINALIZED_VERSION_KEY, value: u16(version) }], true, (error) => {
       if (error !== undefined) this.#log.warn({ reason: error.message }, 'could not persist the finalized upgrade');

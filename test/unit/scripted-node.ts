@@ -15,6 +15,7 @@ import { Horizon } from '../../cluster/quorum/horizon.js';
 import { LeaseGrants } from '../../cluster/quorum/leases/lease-grants.js';
 import { ReadLeases } from '../../cluster/quorum/leases/read-leases.js';
 import { SiteView } from '../../cluster/quorum/site-view.js';
+import { TypeGate } from '../../cluster/quorum/type-gate.js';
 import { WritesInFlight } from '../../cluster/quorum/writes-in-flight.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
@@ -38,6 +39,7 @@ import { DeadlineTracker } from '../../cluster/wire/forward-stamp.js';
 import { frameBytesMax } from '../../cluster/wire/limits.js';
 import { LinkNotices } from '../../cluster/wire/link-notices.js';
 import { QUERY_KIND } from '../../cluster/wire/queries.js';
+import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import type { MemoryDisk } from '../simulation/memory-store.js';
 import { addressAt } from './address-at.js';
 import { ChangingMembership } from './changing-membership.js';
@@ -180,6 +182,7 @@ export class ScriptedNode {
         features: { has: () => false },
         readsPerRenewalMin: 0,
       }),
+      types: new TypeGate({ finalizedVersion: VERSION_MAX }),
       leaseGrants: new LeaseGrants({ ...leasing, peers: new FakePeers(peers), counters }),
       horizon: new Horizon({
         clock: world.clock,
