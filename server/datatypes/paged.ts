@@ -6,18 +6,24 @@
 import type { Gap, PageSource } from '../../cluster/collections/data-type.js';
 import { FIRST_PAGE_NAME } from '../../cluster/collections/data-type.js';
 import { LOADED_ELEMENT_BYTES } from '../../cluster/collections/limits.js';
+import { PackedElements } from '../../cluster/collections/packed/packed-elements.js';
 import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import type { Element } from '../../cluster/versioning/collection.js';
 import type { Elements } from '../../cluster/versioning/element-list.js';
 import type { LoadedCollection } from './key-type.js';
 
+/** More than a batch of ordinary commands loads, so that only whole collections pay for packing. */
+const UNPACKED_PAGES_MAX = 8_192;
+
 /** Names before `FIRST_PAGE_NAME` belong to the head. */
 export class Paged implements LoadedCollection {
   /** Increases whenever the head changes, so that what was derived from it can be cached. */
   headVersion = 0;
-  bytes = 0;
+  /** The memory of the elements that are plain objects. */
+  #unpackedBytes = 0;
   readonly #head = new Map<string, Element>();
-  readonly #pages = new Map<string, Element>();
+  /** Many pages are kept off the heap, and in name order. */
+  #pages: Map<string, Element> | PackedElements = new Map();
   #unloadedCount = 0;
   #source: PageSource | undefined;
 
@@ -26,6 +32,10 @@ export class Paged implements LoadedCollection {
     readonly log: RollbackLog,
   ) {
     for (const element of elements) this.#set(element.name, element);
+  }
+
+  get bytes(): number {
+    return this.#unpackedBytes + (this.#pages instanceof Map ? 0 : this.#pages.bytes);
   }
 
   get size(): number {
@@ -82,13 +92,14 @@ export class Paged implements LoadedCollection {
     for (const [name, element] of changes) this.#set(name, element);
   }
 
-  /** The loaded elements, in name order. */
   elements(): Element[] {
-    return [...this.#head.values(), ...this.#pages.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+    return [...this.each()];
   }
 
-  each(): Iterable<Element> {
-    return this.elements();
+  /** The loaded elements, in name order. */
+  *each(): Iterable<Element> {
+    yield* sorted(this.#head);
+    yield* this.#pages instanceof Map ? sorted(this.#pages) : this.#pages.from(0);
   }
 
   copy(elements: readonly Element[]): void {
@@ -98,10 +109,25 @@ export class Paged implements LoadedCollection {
   #set(name: string, element: Element | undefined): void {
     const part = name < FIRST_PAGE_NAME ? this.#head : this.#pages;
     if (part === this.#head) this.headVersion++;
-    this.bytes += bytesOf(element) - bytesOf(part.get(name));
+    if (part instanceof Map) this.#unpackedBytes += bytesOf(element) - bytesOf(part.get(name));
     if (element === undefined) part.delete(name);
-    else part.set(name, element);
+    else if (part instanceof Map) part.set(name, element);
+    else part.put(element);
+    if (this.#pages instanceof Map && this.#pages.size > UNPACKED_PAGES_MAX) this.#pack(this.#pages);
   }
+
+  #pack(pages: ReadonlyMap<string, Element>): void {
+    const packed = new PackedElements();
+    for (const page of pages.values()) {
+      packed.put(page);
+      this.#unpackedBytes -= bytesOf(page);
+    }
+    this.#pages = packed;
+  }
+}
+
+function sorted(elements: ReadonlyMap<string, Element>): Element[] {
+  return [...elements.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 function bytesOf(element: Element | undefined): number {
