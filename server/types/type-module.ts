@@ -9,7 +9,7 @@ export interface TypeModule {
   readonly name: CollectionType;
 
   readonly family: CommandFamily;
-  /** Absent if its commands emit only the generic events, such as `new`. */
+  /** Absent if its commands emit only `new` and `keymiss`. */
   readonly events?: TypeEvents;
   /** Present if Redis has the type in a module, so that Redis's own table lacks its commands. */
   readonly redisModule?: RedisModule;

@@ -104,10 +104,17 @@ const SPECIAL_CASES: ReadonlyMap<string, EventsOf> = new Map([
 /** Commands that emit `new` even when they replace an existing key. */
 const ALWAYS_NEW: readonly string[] = ['restore', 'restore-asking', 'copy'];
 
+/** The commands of modules that emit no events of their own, whichever functions they call here. */
+const SILENT_PREFIXES: readonly string[] = TYPE_MODULES.flatMap(({ events, redisModule }) =>
+  events === undefined && redisModule !== undefined ? redisModule.prefix : [],
+);
+
 /** Returns the events for one atomic step of a command, in order. */
 export const eventsOf: EventsOf = (accesses, command) => {
   const done = accesses.filter(({ flags }) => flags !== 0);
-  return (SPECIAL_CASES.get(command) ?? defaultEvents)(done, command);
+  const events = (SPECIAL_CASES.get(command) ?? defaultEvents)(done, command);
+  const isSilent = SILENT_PREFIXES.some((prefix) => command.startsWith(prefix));
+  return isSilent ? events.filter(({ name }) => name === 'n new' || name === 'm keymiss') : events;
 };
 
 function rows(events: EventsOf, commands: string): [string, EventsOf][] {
