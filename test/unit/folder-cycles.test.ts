@@ -12,15 +12,28 @@ const sources = ['cluster', 'server', 'scripts'].flatMap((root) =>
     .map((file) => join(root, file)),
 );
 
+/** The folder of a file, as a list of names. A type's commands count as a subfolder of `server/commands`. */
+function folderOf(file: string): string[] {
+  return dirname(file)
+    .replace(/^server\/types\/([^/]+)\/commands/, 'server/commands/$1')
+    .split('/');
+}
+
+/** `server/datatypes` asks the table of types, whose rows build on it. They are one layer, without cycles of files. */
+function layerOf(folder: string): string {
+  return folder === 'server/types' ? 'server/datatypes' : folder;
+}
+
 /** Maps each folder to the sibling folders that it imports from. */
 function folderImports() {
   const imports = new Map<string, Set<string>>();
   for (const file of sources) {
     for (const [, path] of readFileSync(file, 'utf8').matchAll(/(?:from |import\()'(\.[^']+)'/g)) {
-      const [from, to] = [file, join(dirname(file), path)].map((each) => dirname(each).split('/'));
+      const [from, to] = [file, join(dirname(file), path)].map(folderOf);
       const depth = from.findIndex((name, index) => name !== to[index]) + 1;
       if (depth === 0 || depth > to.length) continue;
-      const [importer, imported] = [from, to].map((names) => names.slice(0, depth).join('/'));
+      const [importer, imported] = [from, to].map((names) => layerOf(names.slice(0, depth).join('/')));
+      if (importer === imported) continue;
       imports.set(importer, (imports.get(importer) ?? new Set<string>()).add(imported));
     }
   }

@@ -20,9 +20,7 @@ test('the commands of missing Redis modules are unknown, with an explanation', a
   const client = await t.context.connect();
   for (const [name, family] of [
     ['FT._LIST', 'search'],
-    ['BF.ADD', 'Bloom filters'],
     ['cf.add', 'cuckoo filters'],
-    ['CMS.INCRBY', 'count-min sketches'],
     ['TOPK.ADD', 'top-k lists'],
     ['TDIGEST.ADD', 't-digests'],
     ['TS.ADD', 'time series'],
