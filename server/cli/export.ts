@@ -3,7 +3,7 @@
 import { tmpdir } from 'node:os';
 import { messageOf } from '../client/connection-options.js';
 import { NodeClient } from '../client/node-client.js';
-import { type Loss, RDB_VERSION } from '../datatypes/rdb/versioned-payload.js';
+import { type Loss, RDB_VERSION } from '../datatypes/rdb/rdb-codec.js';
 import { KeyExport, type OnLoss } from '../migration/import-export/export-keys.js';
 import { ExportWatch } from '../migration/import-export/export-watch.js';
 import { KeyReport } from '../migration/import-export/key-report.js';
@@ -149,9 +149,9 @@ function summaryOf(
   for (const [loss, count] of losses) add(LOSS_TEXTS[loss][1], count);
   if (ofOtherHomes > 0) add('strict keys left out (save them at their home site)', ofOtherHomes);
   if (keys.forRedis88 > 0) add('arrays and streams for which Redis must be 8.8 or later', keys.forRedis88);
-  if (keys.documents > 0)
-    add('JSON documents, for which Redis must be 8.0 or later, or have a JSON module', keys.documents);
-  if (namesRedis && keys.documents === 0)
+  for (const [{ plural, module }, count] of keys.ofModules)
+    add(`${plural}, for which Redis must be 8.0 or later, or have ${module}`, count);
+  if (namesRedis && keys.ofModules.size === 0)
     lines.push(`the file loads in Redis ${oldestRedis(keys.neededVersion)} or later`);
   add('keys written', keys.written);
   return `${lines.join('\n')}\n`;

@@ -6,7 +6,7 @@ import {
   readNodeAddress,
   unknownArgumentError,
 } from '../client/connection-options.js';
-import { RDB_VERSION } from '../datatypes/rdb/versioned-payload.js';
+import { RDB_VERSION } from '../datatypes/rdb/rdb-codec.js';
 
 /** In place of a file name: standard input or standard output. */
 export const STANDARD_STREAM = '-';

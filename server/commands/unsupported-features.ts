@@ -4,6 +4,7 @@
  */
 
 import { moduleOfCommand } from '../types/module-commands.js';
+import { REFUSED_TYPES } from '../types/refused-types.js';
 import { always, alwaysRefused, type CommandRow, runSubcommand } from './command.js';
 import { MODULES } from './modules.js';
 import { HELP_ROW } from './subcommand-help.js';
@@ -14,14 +15,7 @@ const NO_MODULES =
 /** The command families of Redis 8.8 that Cartwheel lacks. They stay unknown commands, and `COMMAND` omits them. */
 const MISSING_FAMILIES: readonly (readonly [names: RegExp, explanation: string])[] = [
   [/^(_?ft|search)\./i, 'search (FT.*) is not supported, so read documents by key'],
-  [/^cf\./i, 'cuckoo filters (CF.*) are not supported, so use a set'],
-  [/^topk\./i, 'top-k lists (TOPK.*) are not supported, so count in a sorted set with ZINCRBY'],
-  [/^tdigest\./i, 't-digests (TDIGEST.*) are not supported, so rank the values in a sorted set'],
-  [/^(ts|timeseries)\./i, 'time series (TS.*) are not supported, so use a stream or a sorted set'],
-  [
-    /^v(add|card|dim|emb|getattr|info|ismember|links|randmember|range|rem|setattr|sim)$/i,
-    'vector sets are not supported',
-  ],
+  ...REFUSED_TYPES.flatMap(({ commands, advice }) => (commands === undefined ? [] : [[commands, advice] as const])),
 ];
 
 /** Explains an unknown command if it belongs to a family of Redis that Cartwheel lacks. */

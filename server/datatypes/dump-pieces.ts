@@ -10,12 +10,12 @@
 
 import type { DumpEncoder, DumpNeed } from '../../cluster/collections/key-command.js';
 import { DUMP_ID_BYTES } from '../../cluster/collections/key-command.js';
-import { JSON_TYPE } from '../../cluster/types/json.js';
 import type { Element } from '../../cluster/versioning/collection.js';
+import { typeModule } from '../types/table.js';
 import { decodeLosses, encodeLosses, type VersionedKey } from './dumped-key.js';
+import { uncheckedFooter } from './rdb/payload.js';
 import { PayloadWriter } from './rdb/payload-writer.js';
-import { ElementsEncoder, type PieceEncoder, StreamEncoder } from './rdb/piece-encoders.js';
-import type { Loss } from './rdb/versioned-payload.js';
+import type { Loss, RdbEncoder } from './rdb/rdb-codec.js';
 
 export const DUMP_PIECE: Buffer = Buffer.from('dump piece');
 const MORE = 38;
@@ -32,11 +32,8 @@ export interface Piece extends VersionedKey {
 export function pieceNeed(words: readonly Buffer[]): DumpNeed {
   const [, version, id = '', number] = words.map((word) => word.toString('latin1'));
   const begin: DumpNeed['begin'] = (type, nowMs, snapshotId) => {
-    if (type === 'array' || type === JSON_TYPE) return undefined;
-    return new Pieces(
-      type === 'stream' ? new StreamEncoder(Number(version), nowMs) : new ElementsEncoder(type, Number(version)),
-      snapshotId,
-    );
+    const { rdb } = typeModule(type);
+    return rdb.isDumpedWhole ? undefined : new Pieces(rdb.encoder(Number(version), nowMs), snapshotId);
   };
   return { kind: 'dump', id, number: Number(number) || 0, begin };
 }
@@ -59,7 +56,7 @@ class Pieces implements DumpEncoder {
   #left = 0;
 
   constructor(
-    private readonly encoder: PieceEncoder,
+    private readonly encoder: RdbEncoder,
     private readonly id: string,
   ) {}
 
@@ -77,7 +74,7 @@ class Pieces implements DumpEncoder {
   take(isLast: boolean): Buffer {
     if (isLast && this.#left !== 0) return IMPOSSIBLE;
     if (isLast && this.#losses === undefined) return NO_ELEMENTS;
-    if (isLast) this.encoder.end(this.#to);
+    if (isLast) this.#to.raw(uncheckedFooter(this.encoder.end(this.#to)));
     const { pieces } = this.#to;
     this.#to = new PayloadWriter();
     return Buffer.concat([

@@ -9,9 +9,9 @@
 
 import type { Work } from '../../cluster/collections/key-command.js';
 import type { CollectionType, Element } from '../../cluster/versioning/collection.js';
-import type { Stream } from '../types/stream/stream.js';
-import { elementsPayload, streamPayload } from './rdb/collection-payload.js';
-import { LOSSES, type Loss, versionedPayload } from './rdb/versioned-payload.js';
+import { type DumpSource, LOSSES, type Loss, RDB_VERSION } from './rdb/rdb-codec.js';
+import { versionedPayload } from './rdb/value-payload.js';
+import { eachOf } from './work.js';
 
 /** The tag byte `$`, which never starts an encoded collection or an error reply. */
 export const DUMPED = 36;
@@ -31,23 +31,15 @@ export interface VersionedKey {
   readonly losses: readonly Loss[];
 }
 
-interface Loaded {
-  /** The type-specific object, such as a `Stream`. */
-  readonly collection: unknown;
-  each(): Iterable<Element>;
-}
-
 /** Builds the response as a list of buffers. `form` is `dump` or `dump-<RDB version>`. */
-export function dumpLoaded(type: CollectionType, open: Loaded, form: string, nowMs: number): Work<Buffer[]> {
+export function dumpLoaded(type: CollectionType, open: DumpSource, form: string, nowMs: number): Work<Buffer[]> {
   const version = VERSIONED_FORM.exec(form)?.[1];
-  if (version === undefined) return dumpPlain(type, open.collection, open.each());
+  if (version === undefined) return dumpPlain(type, open);
   return dumpVersioned(type, open, Number(version), nowMs);
 }
 
-function* dumpVersioned(type: CollectionType, open: Loaded, version: number, nowMs: number): Work<Buffer[]> {
-  const collection =
-    type === 'stream' ? { type, stream: open.collection as Stream } : { type, each: () => open.each() };
-  const { pieces, losses } = yield* versionedPayload(collection, version, nowMs);
+function* dumpVersioned(type: CollectionType, open: DumpSource, version: number, nowMs: number): Work<Buffer[]> {
+  const { pieces, losses } = yield* versionedPayload(type, open, version, nowMs);
   return [Buffer.of(VERSIONED, encodeLosses(losses)), ...pieces];
 }
 
@@ -65,17 +57,12 @@ export function decodeVersioned(response: Buffer): VersionedKey | undefined {
   return { payload: response.subarray(2), losses: decodeLosses(response[1]) };
 }
 
-function* dumpPlain(type: CollectionType, collection: unknown, elements: Iterable<Element>): Work<Buffer[]> {
+function* dumpPlain(type: CollectionType, open: DumpSource): Work<Buffer[]> {
+  const { pieces: payload, losses } = yield* versionedPayload(type, open, RDB_VERSION.redis70, 0);
   const fields: Buffer[] = [];
-  function* recordExpiries(): Generator<Element, void> {
-    for (const element of elements) {
-      if (element.expiryMs !== 0) fields.push(encodeField(element));
-      yield element;
-    }
-  }
-  const payload = yield* type === 'stream'
-    ? streamPayload(collection as Stream)
-    : elementsPayload(type, type === 'hash' ? recordExpiries() : elements);
+  yield* eachOf(losses.includes('field-ttls') ? open.each() : [], (field) => {
+    if (field.expiryMs !== 0) fields.push(encodeField(field));
+  });
   const header = Buffer.alloc(HEADER_BYTES, DUMPED);
   header.writeUInt32LE(
     payload.reduce((bytes, { length }) => bytes + length, 0),

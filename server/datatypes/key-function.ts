@@ -317,7 +317,7 @@ function* readAll(
   if (form === undefined && live.size > AS_OBJECTS_MAX) return errorReply(`ERR ${TOO_MANY.reason}`);
   if (limit !== undefined && exceedsBytes(live.each(), Number(limit))) return Buffer.concat(facts);
   if (form !== undefined) {
-    const open = { collection: live.value, each: () => live.each() };
+    const open = { loaded: live.value, each: () => live.each() };
     return yield* joined([...(yield* dumpLoaded(type, open, form.toString('latin1'), nowMs)), ...facts]);
   }
   const elements: Element[] = [];

@@ -3,10 +3,8 @@
 import { closeCollection } from '../../cluster/collections/closing.js';
 import type { DataType } from '../../cluster/collections/data-type.js';
 import type { RollbackLog } from '../../cluster/collections/rollback-log.js';
-import { JSON_TYPE } from '../../cluster/types/json.js';
 import { type Collection, decodeCollection, type Element } from '../../cluster/versioning/collection.js';
-import { JsonDocument } from '../types/json/document.js';
-import { List } from '../types/list/list.js';
+import { typeModule } from '../types/table.js';
 import type { KeyFunction } from './key-type.js';
 
 /** A key of any type that is about to be overwritten. */
@@ -21,30 +19,13 @@ class Replaceable {
   /** The elements get new dots, because their existing dots belong to another key. */
   put(collection: Buffer, expiryMs: number): void {
     const { type, elements } = decodeCollection(collection);
-    const renamed = type === 'list' ? this.#pushed(elements) : type === JSON_TYPE ? this.#asRoot(elements) : undefined;
+    const renamed = typeModule(type).renamed?.(elements, this.log);
     this.written = { type, elements: renamed ?? this.#withNewDots(elements), expiryMs };
-  }
-
-  /** A document gets a new ID, so that concurrent writes to the one it replaces do not apply to it. */
-  #asRoot(elements: readonly Element[]): readonly Element[] {
-    const document = new JsonDocument([], this.log);
-    document.copy(elements);
-    return document.elements();
   }
 
   #withNewDots(elements: readonly Element[]): readonly Element[] {
     const dot = this.log.replaced();
     return elements.map(({ name, value, expiryMs }) => ({ name, value, dot, expiryMs }));
-  }
-
-  /** List elements get new positions, so that concurrent writes to the same list do not collide. */
-  #pushed(elements: readonly Element[]): readonly Element[] {
-    const list = new List([], this.log);
-    list.push(
-      elements.map(({ value }) => value),
-      false,
-    );
-    return [...list.elements()];
   }
 }
 

@@ -1,4 +1,6 @@
 /** The collection types. Shared code asks this table, and names no type. */
+
+import type { CollectionType } from '../../cluster/versioning/collection.js';
 import { arrayType } from './array/type.js';
 import { hashType } from './hash/type.js';
 import { jsonType } from './json/type.js';
@@ -18,3 +20,11 @@ export const TYPE_MODULES: readonly TypeModule[] = [
   arrayType,
   jsonType,
 ];
+
+const BY_NAME = new Map(TYPE_MODULES.map((type) => [type.name, type]));
+
+export function typeModule(name: CollectionType): TypeModule {
+  const type = BY_NAME.get(name);
+  if (type === undefined) throw new Error(`the type ${name} has no module`);
+  return type;
+}

@@ -1,5 +1,5 @@
 import { restoredLibraries } from '../../server/datatypes/rdb/library-payload.js';
-import { dumped, restored } from '../../server/datatypes/rdb/value-payload.js';
+import { dumped, restored } from '../unit/server/datatypes/rdb/words.js';
 import { aclDifferences } from './allowed-acl-differences.js';
 import { monitoringDifferences } from './allowed-monitoring-differences.js';
 import { streamDifferences } from './allowed-stream-differences.js';

@@ -1,15 +1,16 @@
 /** RDB files and DUMP payloads from Redis 8.8 and Valkey 9.1 load with the same contents as on the original server. */
+
 import { readFileSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
 import { NodeClient } from '../../server/client/node-client.js';
 import { FileParser, UnreadableFile } from '../../server/datatypes/rdb/file-parser.js';
 import { appendFooter, stripFooter } from '../../server/datatypes/rdb/payload.js';
-import { restored } from '../../server/datatypes/rdb/value-payload.js';
-import { RDB_VERSION } from '../../server/datatypes/rdb/versioned-payload.js';
+import { RDB_VERSION } from '../../server/datatypes/rdb/rdb-codec.js';
 import { KeyExport } from '../../server/migration/import-export/export-keys.js';
 import { KeyImport } from '../../server/migration/import-export/import-keys.js';
 import { LiveServer } from '../unit/server/commands/live-server.js';
+import { restored } from '../unit/server/datatypes/rdb/words.js';
 import { RawConnection } from './raw-connection.js';
 import { MODELS, type ModelName } from './reference.js';
 import { pipelineOf } from './request.js';

@@ -1,14 +1,13 @@
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
+import { keyUsage, stringUsage } from '../../datatypes/redis-memory.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import { always, type Call, type CommandRow, runSubcommand } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { describeHandler } from '../keys/object.js';
-import { encodingOf } from '../keys/object-encoding.js';
-import { keyUsage, stringUsage } from '../redis-memory.js';
+import { collectionUsage, encodingOf } from '../keys/object-encoding.js';
 import { double, OK, respond, verbatim } from '../reply.js';
 import type { Server } from '../server.js';
 import { HELP_ROW } from '../subcommand-help.js';
-import { collectionUsage } from './collection-memory.js';
 
 /** `MEMORY DOCTOR` makes no diagnosis for a smaller dataset. */
 const DOCTOR_BYTES_MIN = 5 * 1024 * 1024;
@@ -24,10 +23,10 @@ const HIGH_SHARE = 0.9;
 const HIGH_RSS_RATIO = 3;
 
 const usageOfKey = describeHandler(({ server, args }, shown) => {
-  const { value, isCollection, count } = shown;
+  const { value, isCollection } = shown;
   const encoding = encodingOf(args[2], shown, server.config.foreign);
   if (!isCollection) return stringUsage(args[2].length, value.length, encoding);
-  return keyUsage(args[2].length) + collectionUsage(value, encoding, count);
+  return keyUsage(args[2].length) + collectionUsage(shown, encoding);
 });
 
 function usage(call: Call) {

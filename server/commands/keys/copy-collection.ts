@@ -2,12 +2,11 @@ import { chunksOf } from '../../../cluster/bytes/chunks.js';
 import type { Work } from '../../../cluster/collections/key-command.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import { JSON_TYPE } from '../../../cluster/types/json.js';
 import type { CollectionType } from '../../../cluster/versioning/collection.js';
 import { type Element, encodeCollection } from '../../../cluster/versioning/collection.js';
 import { namedFunction } from '../../datatypes/key-function.js';
 import { replaceCollection } from '../../datatypes/replace-collection.js';
-import { flattened } from '../../types/json/document.js';
+import { typeModule } from '../../types/table.js';
 import { callNow, integerIn } from '../function-call.js';
 
 const WRITE_WHOLE = namedFunction('restore', replaceCollection);
@@ -32,7 +31,7 @@ export function* copyCollection(
   replaces: boolean,
   isSourceStable: () => boolean,
 ): Work<boolean> {
-  const parts = chunksOf(source.type === JSON_TYPE ? [flattened(source.each())] : source.each(), ELEMENTS_PER_STEP);
+  const parts = chunksOf(typeModule(source.type).copied?.(source.each()) ?? source.each(), ELEMENTS_PER_STEP);
   const create = (elements: readonly Element[]): boolean => {
     const clock = new Map(elements.map(({ dot }) => [dot.actor, dot.counter]));
     const collection = encodeCollection({ type: source.type, clock, elements });

@@ -6,10 +6,9 @@ import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { type Expiring, expiryAt, NO_EXPIRY } from '../../../cluster/versioning/ttl.js';
 import type { BackupSibling } from '../../datatypes/rdb/file-parser.js';
-import { decodeForRestore, type RestoredValue } from '../../datatypes/rdb/restored-value.js';
-import type { PayloadError } from '../../datatypes/rdb/value-payload.js';
-import { WRITTEN_TYPES } from '../../datatypes/rdb/value-types.js';
-import { RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
+import { RDB_VERSION } from '../../datatypes/rdb/rdb-codec.js';
+import { decodeForRestore, type PayloadError, type RestoredValue } from '../../datatypes/rdb/restored-value.js';
+import { STRING_TYPE } from '../../datatypes/rdb/value-types.js';
 import { replaceCollection } from '../../datatypes/replace-collection.js';
 import { expiryOf } from '../arguments/expiry.js';
 import { keyAt } from '../arguments/key-argument.js';
@@ -36,11 +35,9 @@ const EXPIRED = 1;
 const BLIND_WRITE_ELEMENTS_MAX = 512;
 /** Larger collection payloads are parsed incrementally, with the key locked. */
 const SYNC_PARSE_BYTES_MAX = 32 * 1024;
-const PAYLOAD_ERRORS: Readonly<Record<Exclude<PayloadError, 'too long'>, string>> = {
+const PAYLOAD_ERRORS: Readonly<Partial<Record<PayloadError, string>>> = {
   footer: 'ERR DUMP payload version or checksum are wrong',
   data: 'ERR Bad data format',
-  module:
-    'ERR Bad data format: this is the value of a module, and only JSON documents of RedisJSON 2.0 to 8.8 are supported',
   'unknown type': 'ERR Bad data format: values of this type are not known here',
 };
 
@@ -121,7 +118,7 @@ const restore: Handler = (call) => {
       return asCommandError(thrown);
     }
   }
-  if (args[3].length > SYNC_PARSE_BYTES_MAX && args[3][0] !== WRITTEN_TYPES.string) {
+  if (args[3].length > SYNC_PARSE_BYTES_MAX && args[3][0] !== STRING_TYPE) {
     return runAtomically(call, [address], function* (tx) {
       return yield* restoreKey(server, tx, address, yield* parse(), options);
     });
@@ -175,7 +172,7 @@ function* parseRestore({ server, job, args }: Call, { isAbsolute }: RestoreOptio
   const max = server.node.valueBytesMax;
   const given = yield* decodeForRestore(args[3], max, job.nowMs());
   if (given === 'too long') fail(tooLong(max));
-  if (typeof given === 'string') fail(PAYLOAD_ERRORS[given]);
+  if (typeof given === 'string') fail(PAYLOAD_ERRORS[given] ?? given.replace('unsupported', 'ERR Bad data format'));
   const nowMs = job.nowMs();
   if (given.type !== 'string' && given.isExpired) return { value: given, expiry: undefined };
   if (ttl === 0n) return { value: given, expiry: NO_EXPIRY };

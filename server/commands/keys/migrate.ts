@@ -2,11 +2,12 @@
  * `MIGRATE`: sends keys to another server with `RESTORE`, then deletes those that were accepted and have not changed
  * since.
  */
+
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { InFlight } from '../../client/in-flight.js';
-import { type ExpiringFields, expiryCommands } from '../../migration/to-redis/read-value.js';
 import type { KeySpec } from '../../protocol/catalog/described-command.js';
+import { type ExpiringFields, expiryCommands } from '../../types/hash/rdb.js';
 import { checkKeys } from '../arguments/key-argument.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { Call, CommandRow } from '../command.js';

@@ -1,16 +1,12 @@
 /** Keeps a Redis replica in sync with the cluster: sends the RDB file, then commands for each key that changes. */
+
 import { setTimeout } from 'node:timers/promises';
-import { RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
+import type { Words } from '../../datatypes/rdb/rdb-codec.js';
+import { RDB_VERSION } from '../../datatypes/rdb/rdb-codec.js';
 import { CopySession, type CopySource, type CopyTarget } from '../../migration/to-redis/copy-session.js';
 import { CopyState, describeKey, splitKey } from '../../migration/to-redis/copy-state.js';
 import { BACKLOG_KEYS_MAX, LOGGED_KEYS_MAX, REPLICA_TIMEOUT_MS } from '../../migration/to-redis/limits.js';
-import {
-  lossText,
-  restoreCommand,
-  type SentValue,
-  type Words,
-  writingCommands,
-} from '../../migration/to-redis/read-value.js';
+import { lossText, restoreCommand, type SentValue, writingCommands } from '../../migration/to-redis/read-value.js';
 import type { StreamedReply } from '../../migration/to-redis/streamed-reply.js';
 import { encodeCommand } from '../../protocol/resp/encode-command.js';
 import type { Server } from '../server.js';

@@ -9,8 +9,9 @@
  *   the mark
  * ```
  */
+
 import { randomBytes } from 'node:crypto';
-import { type Loss, RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
+import { type Loss, RDB_VERSION } from '../../datatypes/rdb/rdb-codec.js';
 import { type FileContent, KeyExport } from '../../migration/import-export/export-keys.js';
 import { unnamedFile } from '../../migration/import-export/unnamed-file.js';
 import { keyOf } from '../../migration/to-redis/copy-state.js';

@@ -3,7 +3,7 @@
 import { spareBytesOf } from '../../../cluster/storage/disk/node-disk-reserve.js';
 import { spaceOf } from '../../../cluster/storage/disk/node-free-space.js';
 import { makeDirectory } from '../../config/make-directory.js';
-import { RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
+import { RDB_VERSION } from '../../datatypes/rdb/rdb-codec.js';
 import { KeyExport } from '../../migration/import-export/export-keys.js';
 import { ExportWatch } from '../../migration/import-export/export-watch.js';
 import type { Fill } from '../../migration/import-export/new-file.js';

@@ -14,12 +14,12 @@
  * ```
  */
 
-import { MODULE } from '../../types/json/rdb.js';
 import { crc64 } from './crc64.js';
-import { type ForeignKind, foreignKind, skipForeign, skipKeyMetadata, skipModuleData } from './foreign-values.js';
+import { foreignType, skipKeyMetadata, skipModuleData } from './foreign-values.js';
+import { MODULE } from './module-parts.js';
 import { EndOfBytes, LENGTH_6_MAX, MalformedData, RdbReader } from './rdb-reader.js';
 import { isValkey, type ValueForm } from './value-form.js';
-import { isKnown, skipValue, UnknownType, WRITTEN_TYPES } from './value-types.js';
+import { isKnown, STRING_TYPE, skipValue, UnknownType } from './value-types.js';
 
 export interface FileKey extends ValueForm {
   readonly kind: 'key';
@@ -41,10 +41,10 @@ export interface BackupSibling {
 
 /** A key of a type that Cartwheel does not support. */
 export interface ForeignKey {
-  readonly kind: ForeignKind;
+  readonly kind: 'module';
   readonly db: number;
   readonly name: Buffer;
-  /** Human-readable type name. */
+  /** The name of the type, with advice if there is any. */
   readonly typeName: string;
 }
 
@@ -248,17 +248,16 @@ export class FileParser {
     if (code !== MODULE && this.#onlyCounts) return this.#count(reader, form);
     const name = reader.string();
     const start = reader.at;
-    const foreign = foreignKind(form, reader.bytes, start);
-    const other = foreign && { kind: foreign, db: this.#db, name, typeName: skipForeign(reader) };
-    if (other === undefined) skipValue(reader, form);
+    skipValue(reader, form);
+    const typeName = foreignType(form, reader.bytes, start);
     const expiryMs = this.#expiryMs;
     const siblings = this.#siblings;
     this.#expiryMs = 0;
     this.#siblings = NO_SIBLINGS;
-    if (other !== undefined) return other;
+    if (typeName !== undefined) return { kind: 'module', db: this.#db, name, typeName };
     const value = reader.bytes.subarray(start, reader.at);
     const key: FileKey = { kind: 'key', db: this.#db, name, type: code, version: form.version, value, expiryMs };
-    if (siblings.length === 0 || code !== WRITTEN_TYPES.string) return key;
+    if (siblings.length === 0 || code !== STRING_TYPE) return key;
     return { ...key, siblings: siblings.map((sibling) => ({ expiryMs, ...sibling })) };
   }
 

@@ -5,12 +5,14 @@
  *   … | RDB version u16 | CRC-64 of all before it, u64          little-endian
  * ```
  */
+
 import type { Work } from '../../../cluster/collections/key-command.js';
 import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import { crc64 } from './crc64.js';
+import { RDB_VERSION } from './rdb-codec.js';
 
-/** The RDB version of Redis 7.0, which all later releases can read. */
-const WRITTEN_VERSION = 10;
+/** All later releases can read it. */
+const WRITTEN_VERSION: number = RDB_VERSION.redis70;
 const VERSION_BYTES = 2;
 const CRC_BYTES = 8;
 export const FOOTER_BYTES = VERSION_BYTES + CRC_BYTES;

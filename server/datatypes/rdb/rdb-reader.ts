@@ -9,6 +9,7 @@
  *             11000011 | length of the compressed | length | compressed (lzf.ts)
  * ```
  */
+
 import { lzfDecompress } from './lzf.js';
 
 export const LENGTH_6_MAX = 0x3f;
@@ -19,7 +20,7 @@ export const LENGTH_64 = 0x81;
 export const INT_8 = 0xc0;
 export const INT_16 = 0xc1;
 export const INT_32 = 0xc2;
-const LZF = 0xc3;
+export const LZF = 0xc3;
 /** Integer width in bytes, by encoding byte. */
 const INT_BYTES: ReadonlyMap<number, number> = new Map([
   [INT_8, 1],
@@ -39,6 +40,9 @@ export class EndOfBytes extends MalformedData {
 
 /** A string is longer than allowed. */
 export class TooLong extends Error {}
+
+/** A valid value that Cartwheel cannot hold. The message says why, and is shown to the user. */
+export class UnsupportedValue extends Error {}
 
 /** A sequential reader. Throws `MalformedData`, `EndOfBytes` or `TooLong`. */
 export class RdbReader {
@@ -80,17 +84,28 @@ export class RdbReader {
   }
 
   /** Returns a slice of the input, unless the string was compressed or integer-encoded. */
-  string(): Buffer {
+  string(bytesMax = this.stringBytesMax): Buffer {
     const first = this.byte();
-    if (first <= LENGTH_6_MAX) return this.take(this.#checkSize(first));
+    if (first <= LENGTH_6_MAX) return this.take(checkSize(first, bytesMax));
     const intBytes = INT_BYTES.get(first);
     if (intBytes !== undefined) return Buffer.from(`${this.take(intBytes).readIntLE(0, intBytes)}`, 'latin1');
-    if (first !== LZF) return this.take(this.#checkSize(this.#lengthAfter(first)));
+    if (first !== LZF) return this.take(checkSize(this.#lengthAfter(first), bytesMax));
     const packedBytes = this.length();
-    const bytes = this.#checkSize(this.length());
+    const bytes = checkSize(this.length(), bytesMax);
     const unpacked = lzfDecompress(this.take(packedBytes), bytes);
     if (unpacked === undefined) throw new MalformedData('a compressed string is damaged');
     return unpacked;
+  }
+
+  /** Returns a string as it is stored, and its `length` after decompression. */
+  packedString(): { readonly bytes: Buffer; readonly length: number; readonly isCompressed: boolean } {
+    if (this.bytes[this.at] === LZF) {
+      this.at++;
+      const [packedBytes, length] = [this.length(), this.length()];
+      return { bytes: this.take(packedBytes), length, isCompressed: true };
+    }
+    const bytes = INT_BYTES.has(this.bytes[this.at]) ? this.string() : this.take(this.length());
+    return { bytes, length: bytes.length, isCompressed: false };
   }
 
   skipString(): void {
@@ -109,11 +124,6 @@ export class RdbReader {
     return first <= LENGTH_6_MAX ? first : (INT_BYTES.get(first) ?? this.#lengthAfter(first));
   }
 
-  #checkSize(bytes: number): number {
-    if (bytes > this.stringBytesMax) throw new TooLong();
-    return bytes;
-  }
-
   #lengthAfter(first: number): number {
     if (first <= LENGTH_6_MAX) return first;
     if (first <= (LENGTH_14 | LENGTH_6_MAX)) return ((first & LENGTH_6_MAX) << 8) | this.byte();
@@ -121,4 +131,9 @@ export class RdbReader {
     if (first === LENGTH_64) return Number(this.take(8).readBigUInt64BE());
     throw new MalformedData(`invalid length encoding ${first}`);
   }
+}
+
+function checkSize(bytes: number, bytesMax: number): number {
+  if (bytes > bytesMax) throw new TooLong();
+  return bytes;
 }

@@ -1,33 +1,27 @@
 /**
- * Decodes `RESTORE` payloads in two passes, one to validate and one to yield elements, so that a large value is never
- * held in memory as objects.
+ * Decodes `RESTORE` payloads.
+ *
+ * ```
+ *   [243 | module key metadata] | type u8 | value | footer          see payload.ts
+ * ```
  */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
-import type { CollectionType, Element } from '../../../cluster/versioning/collection.js';
-import { readStream, streamVersion } from '../../types/stream/rdb-reader.js';
-import { newElement } from '../new-element.js';
-import { NameSet } from './name-set.js';
+import type { CollectionType } from '../../../cluster/versioning/collection.js';
+import { foreignType, skipKeyMetadata } from './foreign-values.js';
 import { stripFooterInSteps } from './payload.js';
-import { RdbReader } from './rdb-reader.js';
-import type { ValueForm } from './value-form.js';
-import { type PayloadError, payloadErrorOf, readForm } from './value-payload.js';
-import { partsOf, typeOf, ValueValidator } from './value-types.js';
+import type { DecodedValue } from './rdb-codec.js';
+import { MalformedData, RdbReader, TooLong, UnsupportedValue } from './rdb-reader.js';
+import { STRING_TYPE, typeOf, UnknownType } from './value-types.js';
 
-/** Number of elements validated between yields. */
-const ELEMENTS_PER_STEP = 1_000;
+const KEY_METADATA = 243;
 
 export type RestoredValue =
   | { readonly type: 'string'; readonly text: Buffer }
-  | {
-      readonly type: CollectionType;
-      /** Number of elements, including expired ones and duplicates. */
-      readonly count: number;
-      /** Whether every field of the hash has expired. */
-      readonly isExpired: boolean;
-      /** Yields the unexpired elements. List elements are unnamed until they are written. */
-      each(): Iterable<Element>;
-    };
+  | (DecodedValue & { readonly type: CollectionType });
+
+/** Why a payload can't be restored: a bad checksum, malformed data, an oversized string or an unsupported value. */
+export type PayloadError = 'footer' | 'data' | 'too long' | 'unknown type' | `unsupported: ${string}`;
 
 /**
  * Validates a payload and returns its value as of `nowMs`. Strings are limited to `stringBytesMax`. The result refers
@@ -40,55 +34,27 @@ export function* decodeForRestore(
 ): Work<RestoredValue | PayloadError> {
   const body = yield* stripFooterInSteps(payload);
   if (body === undefined) return 'footer';
-  const reader = new RdbReader(body.bytes, stringBytesMax);
   try {
-    const form = readForm(reader, body.version);
-    return typeof form === 'string' ? form : yield* validate(reader, form, nowMs);
+    return yield* decode(new RdbReader(body.bytes, stringBytesMax), body.version, nowMs);
   } catch (error) {
-    return payloadErrorOf(error);
+    if (error instanceof UnsupportedValue) return `unsupported: ${error.message}`;
+    if (error instanceof TooLong) return 'too long';
+    if (error instanceof UnknownType) return 'unknown type';
+    if (error instanceof MalformedData) return 'data';
+    throw error;
   }
 }
 
-function* validate(reader: RdbReader, form: ValueForm, nowMs: number): Work<RestoredValue> {
-  const type = typeOf(form);
-  if (type === 'string') return { type, text: reader.string() };
-  if (type === 'stream') {
-    const stream = yield* readStream(reader, streamVersion(form));
-    return { type, count: stream.size, isExpired: false, each: () => stream.each() };
+function* decode(reader: RdbReader, version: number, nowMs: number): Work<RestoredValue> {
+  let type = reader.byte();
+  if (type === KEY_METADATA) {
+    skipKeyMetadata(reader);
+    type = reader.byte();
   }
-  const bytes = reader.bytes.subarray(reader.at);
-  const check = new ValueValidator(type);
-  let isExpired = true;
-  let count = 0;
-  let pausedAt = 0;
-  for (const { words, expiriesMs } of partsOf(reader, form)) {
-    check.add(words);
-    isExpired &&= expiriesMs?.every((expiryMs) => !isLive(expiryMs, nowMs)) === true;
-    count += type === 'list' || type === 'set' ? words.length : words.length / 2;
-    if (count - pausedAt < ELEMENTS_PER_STEP) continue;
-    pausedAt = count;
-    yield;
-  }
-  check.end();
-  return { type, count, isExpired, each: () => elementsIn(new RdbReader(bytes), form, nowMs) };
-}
-
-function* elementsIn(reader: RdbReader, form: ValueForm, nowMs: number): Generator<Element, void> {
-  const type = typeOf(form);
-  const members = new NameSet();
-  for (const { words, expiriesMs } of partsOf(reader, form)) {
-    if (type === 'list') for (const value of words) yield newElement('', value);
-    else if (type === 'set') {
-      for (const name of words) if (members.add(name)) yield newElement(name.toString('latin1'));
-    } else {
-      for (let at = 0; at < words.length; at += 2) {
-        const expiryMs = expiriesMs?.[at / 2] ?? 0;
-        if (isLive(expiryMs, nowMs)) yield newElement(words[at].toString('latin1'), words[at + 1], expiryMs);
-      }
-    }
-  }
-}
-
-function isLive(expiryMs: number, nowMs: number): boolean {
-  return expiryMs === 0 || expiryMs > nowMs;
+  if (type === STRING_TYPE) return { type: 'string', text: reader.string() };
+  const form = { type, version };
+  const foreign = foreignType(form, reader.bytes, reader.at);
+  if (foreign !== undefined) throw new UnsupportedValue(`this is the value of a module. Its type is ${foreign}`);
+  const { name, rdb } = typeOf(form, reader.bytes.subarray(reader.at));
+  return { type: name, ...(yield* rdb.decode(reader, form, nowMs)) };
 }

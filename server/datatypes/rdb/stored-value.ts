@@ -1,11 +1,10 @@
 /** A value in Cartwheel's storage format, to be converted to a `DUMP` payload. */
 
 import { runToCompletion } from '../../../cluster/collections/key-command.js';
-import { decodeCollection, type Element } from '../../../cluster/versioning/collection.js';
-import { streamOf } from '../../types/stream/rdb-reader.js';
+import { collectionTypeOf, decodeCollection, type Element } from '../../../cluster/versioning/collection.js';
+import { type ExpiringFields, expiringFieldsOf } from '../../types/hash/rdb.js';
 import type { VersionedKey } from '../dumped-key.js';
-import { dumped, dumpedElements } from './value-payload.js';
-import { versionedPayload } from './versioned-payload.js';
+import { dumpedElements, stringPayload, versionedPayload } from './value-payload.js';
 
 export interface StoredValue {
   /** The string's bytes, or the encoded collection. */
@@ -15,7 +14,7 @@ export interface StoredValue {
 
 /** Returns the `DUMP` payload of a value as of `nowMs`. */
 export function dumpedValue({ value, isCollection }: StoredValue, nowMs: number): Buffer {
-  if (!isCollection) return dumped({ type: 'string', words: [value] });
+  if (!isCollection) return stringPayload(value);
   const { type, elements } = decodeCollection(value);
   return dumpedElements(type, unexpired(elements, nowMs));
 }
@@ -25,8 +24,7 @@ export function versionedValue(stored: StoredValue, version: number, nowMs: numb
   if (!stored.isCollection) return { payload: dumpedValue(stored, nowMs), losses: [] };
   const { type, elements } = decodeCollection(stored.value);
   const live = unexpired(elements, nowMs);
-  const collection = type === 'stream' ? { type, stream: streamOf(live) } : { type, each: () => live };
-  const { pieces, losses } = runToCompletion(versionedPayload(collection, version, nowMs));
+  const { pieces, losses } = runToCompletion(versionedPayload(type, { each: () => live }, version, nowMs));
   return { payload: Buffer.concat(pieces), losses };
 }
 
@@ -36,18 +34,7 @@ function unexpired(elements: readonly Element[], nowMs: number): readonly Elemen
 }
 
 /** Returns the hash fields that have a TTL, grouped by expiry time. `DUMP` omits these times. */
-export function expiringFields(
-  { value, isCollection }: StoredValue,
-  nowMs: number,
-): ReadonlyMap<number, readonly Buffer[]> {
-  const byTime = new Map<number, Buffer[]>();
-  const { type, elements } = isCollection ? decodeCollection(value) : { type: 'string', elements: [] };
-  if (type !== 'hash') return byTime;
-  for (const { name, expiryMs } of elements) {
-    if (expiryMs <= nowMs) continue;
-    const fields = byTime.get(expiryMs) ?? [];
-    fields.push(Buffer.from(name, 'latin1'));
-    byTime.set(expiryMs, fields);
-  }
-  return byTime;
+export function expiringFields({ value, isCollection }: StoredValue, nowMs: number): ExpiringFields {
+  const isHash = isCollection && collectionTypeOf(value) === 'hash';
+  return expiringFieldsOf(isHash ? unexpired(decodeCollection(value).elements, nowMs) : []);
 }

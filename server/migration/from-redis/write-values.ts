@@ -1,6 +1,6 @@
 /** Replaces keys of the cluster with values that were read from the source. */
 
-import { foreignKind } from '../../datatypes/rdb/foreign-values.js';
+import { foreignType } from '../../datatypes/rdb/foreign-values.js';
 import { stripFooter } from '../../datatypes/rdb/payload.js';
 import type { KeyImport } from '../import-export/import-keys.js';
 import { FatalFollowError } from './errors.js';
@@ -58,8 +58,9 @@ async function writeValue(
   }
   const form = { type: body.bytes[0], version: body.version };
   target.expiry.noteValue(key.name, expiryMs, form);
-  if (foreignKind(form, body.bytes, 1) !== undefined) {
-    target.omitModuleValue(key, 'its type belongs to a module');
+  const foreign = foreignType(form, body.bytes, 1);
+  if (foreign !== undefined) {
+    target.omitModuleValue(key, `its type is ${foreign}`);
     return false;
   }
   await keys.take({ kind: 'key', ...key, ...form, value: body.bytes.subarray(1), expiryMs });

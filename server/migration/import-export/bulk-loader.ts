@@ -7,7 +7,7 @@ import type { NodeClient, NodeReply } from '../../client/node-client.js';
 import { withRetries } from '../../client/retry.js';
 import type { FileKey } from '../../datatypes/rdb/file-parser.js';
 import { RdbReader } from '../../datatypes/rdb/rdb-reader.js';
-import { WRITTEN_TYPES } from '../../datatypes/rdb/value-types.js';
+import { STRING_TYPE } from '../../datatypes/rdb/value-types.js';
 
 /** Longer strings are rare and are restored individually. */
 const VALUE_BYTES_MAX = 4096;
@@ -46,7 +46,7 @@ export class BulkLoader {
   }
 
   accepts({ type, value, siblings }: FileKey): boolean {
-    const isShort = type === WRITTEN_TYPES.string && value.length <= VALUE_BYTES_MAX;
+    const isShort = type === STRING_TYPE && value.length <= VALUE_BYTES_MAX;
     return this.#token !== undefined && isShort && siblings === undefined;
   }
 

@@ -6,9 +6,9 @@ import { withRetries } from '../../client/retry.js';
 import { crc64, crc64WithStart } from '../../datatypes/rdb/crc64.js';
 import { SIBLING_AUX, SIBLING_EXPIRY_AUX } from '../../datatypes/rdb/file-parser.js';
 import { FOOTER_BYTES, stripFooter } from '../../datatypes/rdb/payload.js';
+import { type Loss, type ModuleType, RDB_VERSION } from '../../datatypes/rdb/rdb-codec.js';
 import { encodeLength, encodeString } from '../../datatypes/rdb/rdb-writer.js';
-import { type Loss, RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
-import { MODULE } from '../../types/json/rdb.js';
+import { moduleOf } from '../../datatypes/rdb/value-types.js';
 import { STREAM_FORMS } from '../../types/stream/rdb-writer.js';
 import { shownName } from './key-report.js';
 import { isInterrupted, type OpenSnapshot, openSnapshot, READS_MAX, spooled } from './key-snapshot.js';
@@ -53,8 +53,8 @@ export class KeyExport {
   arrays = 0;
   /** Written keys that only Redis 8.8 and later can load. */
   forRedis88 = 0;
-  /** Written JSON documents. A server without a JSON module refuses a file that has one. */
-  documents = 0;
+  /** The number of written values of each module type. A server without the module refuses the file. */
+  readonly ofModules = new Map<ModuleType, number>();
   /** The newest RDB version among the written values, and of a header that cannot be rewritten. */
   neededVersion: number;
   /** The databases that have keys, whether written or omitted. */
@@ -177,8 +177,7 @@ export class KeyExport {
   #wholeKey(db: number, name: Buffer, snapshot: OpenSnapshot | undefined): Buffer[] {
     if (snapshot === undefined) return [];
     const { bytes, version } = bodyOf(snapshot.payload);
-    this.#count(db, name, snapshot.losses, version);
-    if (bytes[0] === MODULE) this.documents++;
+    this.#count(db, name, snapshot, version);
     return snapshot.losses.includes('array') ? [] : this.#entry(db, name, snapshot, bytes);
   }
 
@@ -214,7 +213,7 @@ export class KeyExport {
     }
     const [last] = held;
     await this.#append([last.subarray(0, -FOOTER_BYTES)]);
-    this.#count(db, name, snapshot.losses, last.readUInt16LE(last.length - FOOTER_BYTES));
+    this.#count(db, name, snapshot, last.readUInt16LE(last.length - FOOTER_BYTES));
     return undefined;
   }
 
@@ -229,7 +228,7 @@ export class KeyExport {
     return [...select, ...older, ...expiry(expiryMs), value.subarray(0, 1), ...encodeString(name), value.subarray(1)];
   }
 
-  #count(db: number, name: Buffer, losses: readonly Loss[], version: number): void {
+  #count(db: number, name: Buffer, { payload, losses }: OpenSnapshot, version: number): void {
     this.databases.add(db);
     for (const loss of losses) this.#onLoss(db, name, loss);
     if (losses.includes('array')) {
@@ -237,6 +236,8 @@ export class KeyExport {
       return;
     }
     this.written++;
+    const module = moduleOf(payload);
+    if (module !== undefined) this.ofModules.set(module, (this.ofModules.get(module) ?? 0) + 1);
     this.neededVersion = Math.max(this.neededVersion, version);
     if (version > RDB_VERSION.redis74) this.forRedis88++;
   }

@@ -4,14 +4,14 @@ import { InFlight } from '../../client/in-flight.js';
 import type { NodeClient, NodeReply } from '../../client/node-client.js';
 import { isInDoubt, isTransient, withRetries } from '../../client/retry.js';
 import type { FileEntry, FileKey } from '../../datatypes/rdb/file-parser.js';
-import { RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
+import { RDB_VERSION } from '../../datatypes/rdb/rdb-codec.js';
 import { BulkLoader } from './bulk-loader.js';
 import { clusterClock } from './cluster-clock.js';
 import { keyDifference, payloadOf } from './key-difference.js';
 import { hasExpired } from './key-expiry.js';
 import { shownName } from './key-report.js';
 import { readSnapshot } from './key-snapshot.js';
-import { isLargeCollection, isPartialExpiry, LargeCollectionImport } from './large-collection.js';
+import { importSteps, isPartialExpiry, LargeCollectionImport } from './large-collection.js';
 
 const LIBRARY_EXISTS = /^ERR Library '.*' already exists/;
 /**
@@ -147,8 +147,9 @@ export class KeyImport {
   /** `wasSent`: an earlier request may have written the key. */
   async #importKey(key: FileKey, wasSent = false, replaces = this.#replaces): Promise<void> {
     let mayBeOwn = wasSent;
-    const reply = isLargeCollection(key)
-      ? await new LargeCollectionImport(this.#client, key, await this.#readClock()).write(replaces)
+    const steps = importSteps(key);
+    const reply = steps
+      ? await new LargeCollectionImport(this.#client, key, steps, replaces, await this.#readClock()).write()
       : await withRetries((mayBeDone) => {
           mayBeOwn ||= mayBeDone;
           return this.#restore(key, replaces);
@@ -176,7 +177,7 @@ export class KeyImport {
     else if (ifEqual === 'expired')
       this.#reportProblem('differing', key, 'it has expired in the file, but the cluster has it');
     // An interrupted import left this collection partly written.
-    else if (difference.isPart && isLargeCollection(key) && isPartialExpiry(stored.expiryMs, this.#nowMs())) {
+    else if (difference.isPart && importSteps(key) && isPartialExpiry(stored.expiryMs, this.#nowMs())) {
       await this.#importKey(key, false, true);
     } else this.#reportProblem('differing', key, `the cluster has it with ${difference.what}`);
   }

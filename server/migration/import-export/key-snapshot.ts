@@ -5,7 +5,7 @@ import type { NodeClient } from '../../client/node-client.js';
 import { withRetries } from '../../client/retry.js';
 import type { BackupSibling } from '../../datatypes/rdb/file-parser.js';
 import { appendFooter, FOOTER_BYTES } from '../../datatypes/rdb/payload.js';
-import type { Loss } from '../../datatypes/rdb/versioned-payload.js';
+import type { Loss } from '../../datatypes/rdb/rdb-codec.js';
 
 const OLD_NODE = /^ERR wrong number of arguments/;
 const INTERRUPTED = /^ERR the dump was interrupted/;

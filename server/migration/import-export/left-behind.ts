@@ -13,7 +13,7 @@ const INDEX_COMMAND = /^_?ft\._?(create|drop)/;
 /** `FT.SUGADD` and `FT.SUGDEL` write keys, and are treated like any command on a module's key. */
 const SEARCH_COMMAND = /^_?ft\.(?!sug)/;
 
-export const SKIP_ADVICE = 'Cartwheel has no modules other than JSON. --skip-modules accepts the loss of their data';
+export const SKIP_ADVICE = 'Cartwheel cannot load modules. --skip-modules accepts the loss of their data';
 
 export class LeftBehind {
   readonly #descriptions: Set<string>;

@@ -1,17 +1,15 @@
 /** Reads a key of the cluster, and turns it into commands for a Redis. */
 
-import { dumped, restored } from '../../datatypes/rdb/value-payload.js';
-import { type Loss, RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
+import { runToCompletion } from '../../../cluster/collections/key-command.js';
+import { type Loss, RDB_VERSION, type Words } from '../../datatypes/rdb/rdb-codec.js';
+import { decodeForRestore } from '../../datatypes/rdb/restored-value.js';
+import { dumpedElements } from '../../datatypes/rdb/value-payload.js';
+import { type ExpiringFields, expiringFieldsOf, expiryCommands } from '../../types/hash/rdb.js';
 import { TIMED_HASH } from '../../types/hash/timed-rdb.js';
 import type { CommandClient } from '../import-export/export-keys.js';
 import { type KeySnapshot, readSnapshot } from '../import-export/key-snapshot.js';
 import { Refused } from './errors.js';
 
-export type Words = readonly (Buffer | string)[];
-/** Fields of a hash, by expiry time. */
-export type ExpiringFields = ReadonlyMap<number, readonly Buffer[]>;
-
-const FIELDS_PER_COMMAND = 500;
 const NO_FIELDS: ExpiringFields = new Map();
 
 const LOSS_TEXTS: Readonly<Record<Loss, string>> = {
@@ -53,16 +51,10 @@ export async function readKey(client: CommandClient, name: Buffer, version: numb
 }
 
 function splitTimedHash(timed: Buffer): Pick<SentValue, 'payload' | 'expiringFields'> {
-  const hash = restored(timed, timed.length);
-  if (typeof hash === 'string') throw new Refused(`the cluster has dumped a damaged hash (${hash})`);
-  const expiringFields = new Map<number, Buffer[]>();
-  for (const [at, expiryMs] of (hash.expiriesMs ?? []).entries()) {
-    if (expiryMs === 0) continue;
-    const same = expiringFields.get(expiryMs) ?? [];
-    same.push(hash.words[2 * at]);
-    expiringFields.set(expiryMs, same);
-  }
-  return { payload: dumped(hash), expiringFields };
+  const hash = runToCompletion(decodeForRestore(timed, timed.length, 0));
+  if (typeof hash === 'string' || hash.type === 'string') throw new Refused('the cluster has dumped a damaged hash');
+  const fields = [...hash.each()];
+  return { payload: dumpedElements(hash.type, fields), expiringFields: expiringFieldsOf(fields) };
 }
 
 /** Returns the earliest time in `expiringFields`, or undefined if it is empty. */
@@ -90,14 +82,4 @@ export function writingCommands(name: Buffer, sent: SentValue, withFieldTtls: bo
   if (sent.losses.includes('array')) return [['DEL', name]];
   const restore = restoreCommand(name, sent.expiryMs, sent.payload);
   return withFieldTtls ? [restore, ...expiryCommands(name, sent.expiringFields)] : [restore];
-}
-
-/** The commands that set the TTLs of these fields. */
-export function expiryCommands(name: Buffer, expiringFields: ExpiringFields): readonly Words[] {
-  return [...expiringFields].flatMap(([atMs, fields]) =>
-    Array.from({ length: Math.ceil(fields.length / FIELDS_PER_COMMAND) }, (_, part) => {
-      const some = fields.slice(part * FIELDS_PER_COMMAND, (part + 1) * FIELDS_PER_COMMAND);
-      return ['HPEXPIREAT', name, `${atMs}`, 'FIELDS', `${some.length}`, ...some];
-    }),
-  );
 }

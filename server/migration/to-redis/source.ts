@@ -3,7 +3,7 @@
 import type { NodeAddress } from '../../client/connection-options.js';
 import type { NodeClient, NodeReply } from '../../client/node-client.js';
 import { withRetries } from '../../client/retry.js';
-import { RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
+import { RDB_VERSION } from '../../datatypes/rdb/rdb-codec.js';
 import type { CommandClient } from '../import-export/export-keys.js';
 import { readSnapshot } from '../import-export/key-snapshot.js';
 import { refuseOtherServer } from '../import-export/other-server.js';

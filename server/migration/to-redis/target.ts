@@ -1,15 +1,16 @@
 /** The Redis or Valkey that gets the keys: one server, or all masters of a cluster. */
+
 import { randomUUID } from 'node:crypto';
 import { slotOf } from '../../../cluster/ring/slots.js';
 import type { NodeAddress } from '../../client/connection-options.js';
 import type { NodeClient, NodeReply } from '../../client/node-client.js';
 import { withRetries } from '../../client/retry.js';
-import { RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
+import { RDB_VERSION, type Words } from '../../datatypes/rdb/rdb-codec.js';
 import { nameOf, nodesIn, type SlotMap, slotMapIn } from './cluster-nodes.js';
 import { Connections } from './connections.js';
 import { accepted, FatalCopyError, Refused } from './errors.js';
 import type { Timeouts } from './limits.js';
-import { lossText, type SentValue, type Words, writingCommands } from './read-value.js';
+import { lossText, type SentValue, writingCommands } from './read-value.js';
 import { scan } from './source.js';
 import { assertMaster, TargetWatch } from './target-watch.js';
 

@@ -1,8 +1,9 @@
 /** Compares function libraries. */
+
 import type { NodeReply } from '../../client/node-client.js';
+import { type Difference, EXTRA, excerpt, MISSING, mismatch } from '../../types/comparison/difference.js';
+import { fieldsOf } from '../../types/comparison/reply-fields.js';
 import type { Dataset } from './dataset.js';
-import { type Difference, EXTRA, excerpt, MISSING, mismatch } from './difference.js';
-import { fieldsOf } from './reply-fields.js';
 
 /** The libraries that differ, by name. */
 export async function compareFunctions(source: Dataset, cluster: Dataset): Promise<ReadonlyMap<string, Difference>> {

@@ -1,33 +1,19 @@
 /** Compares one key: existence, type, value and expiry. */
 
 import type { Semaphore } from '../../../cluster/background/semaphore.js';
-import { JSON_TYPE } from '../../../cluster/types/json.js';
-import { compareDocuments } from '../../types/json/compare.js';
-import { compareStreams } from '../../types/stream/compare.js';
-import { compareArrays, compareHashes, compareLists, compareSets, compareSortedSets } from './compare-collections.js';
+import { type Difference, EXTRA, MISSING, mismatch } from '../../types/comparison/difference.js';
+import { expiryMismatch, GONE, isSameExpiry, readExpiry } from '../../types/comparison/expiry.js';
+import { both, type KeyPair, keyChanged, UnreadableKey } from '../../types/comparison/key-reader.js';
+import { PAGE_BYTES } from '../../types/comparison/page-size.js';
+import { withAdvice } from '../../types/refused-types.js';
+import { TYPE_MODULES } from '../../types/table.js';
 import { compareStrings } from './compare-strings.js';
-import { type Difference, EXTRA, MISSING, mismatch } from './difference.js';
-import { expiryMismatch, GONE, isSameExpiry, readExpiry } from './expiry.js';
-import { both, type KeyPair, keyChanged, UnreadableKey } from './key-reader.js';
-import { PAGE_BYTES } from './limits.js';
 
 export interface CompareRules {
   readonly ttlToleranceMs: number;
   /** Compare only the newest value of a string. */
   readonly ignoresSiblings: boolean;
 }
-
-type CompareValues = (pair: KeyPair, ttlToleranceMs: number) => Promise<Difference | undefined>;
-
-const COLLECTIONS: ReadonlyMap<string, CompareValues> = new Map([
-  ['hash', compareHashes],
-  ['list', compareLists],
-  ['set', compareSets],
-  ['zset', compareSortedSets],
-  ['stream', compareStreams],
-  ['array', compareArrays],
-  [JSON_TYPE, compareDocuments],
-]);
 
 /**
  * Returns undefined if the key is the same on both sides, or absent from both.
@@ -44,9 +30,9 @@ export async function compareKey(
     both(pair, readExpiry),
   ]);
   if (type === 'none') return clusterType === 'none' ? undefined : EXTRA;
-  const compareCollections = COLLECTIONS.get(type);
+  const compareCollections = TYPE_MODULES.find(({ name }) => name === type)?.compare;
   if (type !== 'string' && compareCollections === undefined) {
-    const reason = `the module type ${type} cannot be compared`;
+    const reason = withAdvice(`the module type ${type} cannot be compared`, type);
     if (clusterType === 'none') return { ...MISSING, isOfModule: true, reason: `${MISSING.reason}; ${reason}` };
     throw new UnreadableKey(reason);
   }

@@ -1,11 +1,12 @@
 /** Compares strings, including HyperLogLogs and siblings. */
+
 import { createHash } from 'node:crypto';
 import type { Semaphore } from '../../../cluster/background/semaphore.js';
 import { DENSE_BYTES, unpackDense } from '../../../cluster/versioning/hyperloglog/registers.js';
 import { unpackSparse } from '../../../cluster/versioning/hyperloglog/sparse-runs.js';
-import { type Difference, excerpt, longValueText, mismatch } from './difference.js';
-import { both, type KeyPair, type KeyReader, keyChanged } from './key-reader.js';
-import { PAGE_BYTES } from './limits.js';
+import { type Difference, excerpt, longValueText, mismatch } from '../../types/comparison/difference.js';
+import { both, type KeyPair, type KeyReader, keyChanged } from '../../types/comparison/key-reader.js';
+import { PAGE_BYTES } from '../../types/comparison/page-size.js';
 
 const HLL_MAGIC = 'HYLL';
 const HLL_ENCODING_AT = 4;

@@ -1,11 +1,13 @@
 /** Scans both sides database by database, and reports what differs after a recheck. */
+
 import { setTimeout } from 'node:timers/promises';
 import { Semaphore } from '../../../cluster/background/semaphore.js';
+import { type Difference, EXTRA, MISSING, quoted } from '../../types/comparison/difference.js';
+import { UnreadableKey } from '../../types/comparison/key-reader.js';
 import { compareFunctions } from './compare-functions.js';
 import { type CompareRules, compareKey } from './compare-key.js';
 import type { Dataset } from './dataset.js';
-import { type Difference, EXTRA, MISSING, quoted } from './difference.js';
-import { KeyReader, UnreadableKey } from './key-reader.js';
+import { DatasetReader } from './dataset-reader.js';
 import { KEYS_IN_FLIGHT_MAX, RECHECK_BYTES_MAX, RECHECK_OVERHEAD_BYTES, VALUE_BYTES_IN_FLIGHT_MAX } from './limits.js';
 import { type Finding, type Observation, recheck } from './recheck.js';
 import type { Report } from './report.js';
@@ -103,7 +105,7 @@ export class Comparison {
     await this.#checkEach(this.#cluster, database, async (key) => {
       this.#report.clusterKeys++;
       // Keys that exist at the source were already compared in the first scan.
-      const exists = await new KeyReader(this.#source, database, key).request('EXISTS');
+      const exists = await new DatasetReader(this.#source, database, key).request('EXISTS');
       return exists === 1 ? undefined : this.#check(database, key);
     });
   }
@@ -125,7 +127,10 @@ export class Comparison {
   }
 
   async #check(database: number, key: Buffer): Promise<Observation> {
-    const pair = [new KeyReader(this.#source, database, key), new KeyReader(this.#cluster, database, key)] as const;
+    const pair = [
+      new DatasetReader(this.#source, database, key),
+      new DatasetReader(this.#cluster, database, key),
+    ] as const;
     const difference = this.#unlessAllowed(await compareKey(pair, this.#rules, this.#valueBytes));
     if (difference?.isOfModule !== true || !this.#rules.skipsModules) return difference;
     this.#report.skip(keyName(database, key));

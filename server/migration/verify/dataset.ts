@@ -7,18 +7,13 @@ import { slotOf } from '../../../cluster/ring/slots.js';
 import type { NodeAddress } from '../../client/connection-options.js';
 import { type InfoFields, readInfo } from '../../client/info-text.js';
 import type { NodeReply } from '../../client/node-client.js';
+import type { ServerClock } from '../../types/comparison/key-reader.js';
 import { SourceNodes } from '../from-redis/source-nodes.js';
 import { listSearchIndexes } from '../import-export/left-behind.js';
 import { type Argument, Connection } from './connection.js';
 import { SCAN_COUNT } from './limits.js';
 
 const UNKNOWN_COMMAND = /^ERR unknown command/;
-
-/** The clock of a server, relative to the clock of this process. */
-export interface ServerClock {
-  readonly aheadMs: number;
-  readonly errorMs: number;
-}
 
 export class Dataset {
   readonly isCartwheel: boolean;

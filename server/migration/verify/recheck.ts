@@ -1,6 +1,7 @@
 /** Distinguishes a persistent difference from a key that changed or expired during the comparison. */
-import type { Difference } from './difference.js';
-import { UnreadableKey } from './key-reader.js';
+
+import type { Difference } from '../../types/comparison/difference.js';
+import { UnreadableKey } from '../../types/comparison/key-reader.js';
 import { CHECKS_MAX } from './limits.js';
 
 /** The result of one check, or undefined if the sides are equal. */

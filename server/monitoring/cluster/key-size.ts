@@ -1,9 +1,6 @@
 /** Computes the size of a key from its main row. Pure. */
 
 import type { Address } from '../../../cluster/ring/address.js';
-import { ARRAY_CURSOR } from '../../../cluster/types/array.js';
-import { JSON_TYPE } from '../../../cluster/types/json.js';
-import { STREAM_ENTRY } from '../../../cluster/types/stream.js';
 import { type ObjectBytes, siblingKind } from '../../../cluster/versioning/codec.js';
 import {
   type CollectionType,
@@ -16,6 +13,7 @@ import { objectLength, storedValue } from '../../../cluster/versioning/encoded.j
 import { foldedObject, visibleSibling } from '../../../cluster/versioning/folded.js';
 import { COLLECTION, LARGE } from '../../../cluster/versioning/kinds.js';
 import { decodeHeader, type LargeHeader } from '../../../cluster/versioning/large-collection.js';
+import { TYPE_MODULES, typeModule } from '../../types/table.js';
 
 export interface KeySize {
   readonly type: CollectionType | 'string';
@@ -42,24 +40,20 @@ export function sizeOf(
   const value = storedValue(object, at);
   if (kind === LARGE) {
     const header = decodeHeader(value);
-    return { type: header.type, bytes, elements: 0, header };
+    return { type: header.type, bytes, elements: typeModule(header.type).rdb.module ? null : 0, header };
   }
   const type = collectionTypeOf(value);
-  if (type === JSON_TYPE) return { type, bytes, elements: null };
-  const hasMetadata = type === 'stream' || type === 'array';
-  const elements = hasMetadata ? lengthOf(type, decodeCollection(value).elements) : elementCount(value);
-  return { type, bytes, elements };
+  const { rdb, isItem } = typeModule(type);
+  if (rdb.module !== undefined) return { type, bytes, elements: null };
+  return { type, bytes, elements: isItem ? lengthOf(type, decodeCollection(value).elements) : elementCount(value) };
 }
 
-/**
- * Returns the length that clients see. Excludes metadata stored as elements: a stream's groups and pending entries, and
- * an array's cursor.
- */
+/** Returns the length that clients see, which excludes metadata that is stored as elements. */
 export function lengthOf(type: CollectionType, elements: readonly Element[]): number {
-  if (type === 'array') return elements.filter(({ name }) => name !== ARRAY_CURSOR).length;
-  return type === 'stream' ? elements.filter(({ name }) => name.startsWith(STREAM_ENTRY)).length : elements.length;
+  const { isItem } = typeModule(type);
+  return isItem === undefined ? elements.length : elements.filter(isItem).length;
 }
 
 export function isQueue(type: string): boolean {
-  return type === 'list' || type === 'stream';
+  return TYPE_MODULES.some(({ name, isQueue }) => isQueue && name === type);
 }

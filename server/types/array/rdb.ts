@@ -9,14 +9,14 @@
  */
 
 import { ARRAY_CURSOR } from '../../../cluster/types/array.js';
-import { type Element } from '../../../cluster/versioning/collection.js';
-import type { PayloadWriter } from '../../datatypes/rdb/payload-writer.js';
+import { type Batch, itemCodec, type Layout } from '../../datatypes/rdb/item-codec.js';
+import type { RdbCodec, RdbEncoder } from '../../datatypes/rdb/rdb-codec.js';
 import { MalformedData, type RdbReader } from '../../datatypes/rdb/rdb-reader.js';
 import { encodeLength, longLength } from '../../datatypes/rdb/rdb-writer.js';
 import { isValkey, type ValueForm } from '../../datatypes/rdb/value-form.js';
-import { INDEX_MAX, indexBytes } from './names.js';
+import { INDEX_MAX, indexBytes, indexOfName } from './names.js';
 
-export const ARRAY_FORM: ValueForm = { type: 28, version: 14 };
+const ARRAY_FORM: ValueForm = { type: 28, version: 14 };
 
 interface Kind {
   read(reader: RdbReader): Buffer;
@@ -38,19 +38,31 @@ const KINDS: readonly Kind[] = [
 const WRITTEN_KIND = encodeLength(0);
 const CURSOR = Buffer.from(ARRAY_CURSOR, 'latin1');
 
-export function isArray(form: ValueForm): boolean {
-  return form.type === ARRAY_FORM.type && !isValkey(form);
-}
+const LAYOUT: Layout = { batches: arrayElements, skip: skipArray };
+
+export const arrayRdb: RdbCodec = itemCodec({
+  words: 'pairs',
+  layoutOf: (form) => (form.type === ARRAY_FORM.type && !isValkey(form) ? LAYOUT : undefined),
+  encoder: arrayEncoder,
+  isDumpedWhole: true,
+  // The insert cursor is the first element, so it was sent with the first step.
+  addCommand: (key, elements) => [
+    'ARMSET',
+    key,
+    ...elements.flatMap(({ name, value }) => [`${indexOfName(name)}`, value]),
+  ],
+});
 
 /** Yields each element's name and value, starting with the insert cursor. */
-export function* arrayElements(reader: RdbReader): Generator<readonly [name: Buffer, value: Buffer], void> {
+function* arrayElements(reader: RdbReader): Generator<Batch, void> {
   const count = reader.length();
   if (count === 0) throw new MalformedData('a collection is empty');
-  if (hasCursor(reader)) yield [CURSOR, indexBytes(readIndex(reader) + 1n)];
-  for (let left = count; left > 0; left--) yield [indexBytes(readIndex(reader)), readKind(reader).read(reader)];
+  if (hasCursor(reader)) yield { words: [CURSOR, indexBytes(readIndex(reader) + 1n)] };
+  for (let left = count; left > 0; left--)
+    yield { words: [indexBytes(readIndex(reader)), readKind(reader).read(reader)] };
 }
 
-export function skipArray(reader: RdbReader): void {
+function skipArray(reader: RdbReader): void {
   const count = reader.length();
   if (hasCursor(reader)) reader.length();
   for (let left = count; left > 0; left--) {
@@ -59,16 +71,29 @@ export function skipArray(reader: RdbReader): void {
   }
 }
 
-/** Encodes the array header. `cursor` is the stored insert cursor, if any. */
-export function arrayHeader(count: number, cursor: Buffer | undefined): Buffer[] {
-  const next = cursor?.readBigUInt64BE() ?? 0n;
-  return [encodeLength(count), ...(next === 0n ? [encodeLength(0)] : [encodeLength(1), longLength(next - 1n)])];
-}
-
-export function writeArrayElement(to: PayloadWriter, { name, value }: Pick<Element, 'name' | 'value'>): void {
-  to.raw(longLength(Buffer.from(name, 'latin1').readBigUInt64BE()));
-  to.raw(WRITTEN_KIND);
-  to.string(value);
+/** Always writes the format of Redis 8.8, even if `version` is older. */
+function arrayEncoder(version: number): RdbEncoder {
+  let [count, next] = [0, 0n];
+  return {
+    survey({ name, value }) {
+      if (name === ARRAY_CURSOR) next = value.readBigUInt64BE();
+      else count++;
+    },
+    begin(to) {
+      to.raw(Buffer.of(ARRAY_FORM.type));
+      to.length(count);
+      to.length(next === 0n ? 0 : 1);
+      if (next !== 0n) to.raw(longLength(next - 1n));
+      return version < ARRAY_FORM.version ? ['array'] : [];
+    },
+    write(to, { name, value }) {
+      if (name === ARRAY_CURSOR) return;
+      to.raw(longLength(indexOfName(name)));
+      to.raw(WRITTEN_KIND);
+      to.string(value);
+    },
+    end: () => ARRAY_FORM.version,
+  };
 }
 
 /** Recovers the string that Redis stored as this double: the shortest digits, with a decimal point and no exponent. */

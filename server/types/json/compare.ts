@@ -1,7 +1,9 @@
 /** Compares JSON documents. Member order is ignored, because Redis moves the last member into a deleted one's place. */
 
-import { type Difference, excerpt, mismatch } from '../../migration/verify/difference.js';
-import { both, type KeyPair, type KeyReader, keyChanged, UnreadableKey } from '../../migration/verify/key-reader.js';
+import { type Difference, excerpt, mismatch } from '../comparison/difference.js';
+import { type EachElement, type KeyDifference, other } from '../comparison/elements-difference.js';
+import { both, type KeyPair, type KeyReader, keyChanged, UnreadableKey } from '../comparison/key-reader.js';
+import { flattened } from './document.js';
 import { JsonError } from './json-error.js';
 import { parseJson, printJson } from './text.js';
 import { areEqual, isArray, isContainer, type Json } from './value.js';
@@ -61,4 +63,9 @@ function quoted(name: string): string {
 
 function shown(value: Json | undefined): string {
   return value === undefined ? 'none' : excerpt(printJson(value));
+}
+
+export function documentDifference(wanted: EachElement, found: EachElement): KeyDifference | undefined {
+  const [a, b] = [wanted, found].map((each) => parseJson(flattened(each()).value));
+  return areEqual(a, b) ? undefined : other('another value');
 }

@@ -1,5 +1,5 @@
 /**
- * JSON documents, which Redis stores as the module type `ReJSON-RL` (`foreign-values.ts`).
+ * JSON documents, which Redis stores as the module type `ReJSON-RL` (`module-parts.ts`).
  *
  * ```
  *   7    129 | module type ID u64, of which 10 bits are the encoding | 5 | document, a string | 0
@@ -9,47 +9,51 @@
  */
 
 import { COST_MS, expectWork } from '../../../cluster/ports/long-work.js';
-import { LENGTH_64, MalformedData, RdbReader, TooLong } from '../../datatypes/rdb/rdb-reader.js';
-import { encodeString } from '../../datatypes/rdb/rdb-writer.js';
+import { JSON_ROOT, JSON_TYPE } from '../../../cluster/types/json.js';
+import type { Element } from '../../../cluster/versioning/collection.js';
+import { newElement } from '../../datatypes/new-element.js';
+import { moduleCodec } from '../../datatypes/rdb/module-codec.js';
+import type { ModuleReader } from '../../datatypes/rdb/module-parts.js';
+import type { RdbCodec } from '../../datatypes/rdb/rdb-codec.js';
+import { MalformedData, TooLong } from '../../datatypes/rdb/rdb-reader.js';
 import { parseCbor } from './cbor.js';
+import { flattened } from './document.js';
 import { JsonError } from './json-error.js';
 import { RESTORED_FACTOR } from './limits.js';
 import { parseJson, printJson } from './text.js';
 
-export const MODULE = 7;
-const TYPE_ID = 0x45e25238df912c00n;
-const [TEXT_ID, CBOR_ID] = [TYPE_ID + 3n, TYPE_ID + 4n];
-const ID_BYTES = 8;
-const [END, STRING_PART] = [0, 5];
+const [TEXT, CBOR] = [3, 4];
 
-/** Whether the module value at `at` is a document in one of these encodings. */
-export function isDocumentAt(bytes: Buffer, at: number): boolean {
-  if (bytes[at] !== LENGTH_64 || bytes.length <= at + ID_BYTES) return false;
-  return [TEXT_ID, CBOR_ID].includes(bytes.readBigUInt64BE(at + 1));
-}
+export const jsonRdb: RdbCodec = {
+  ...moduleCodec({
+    name: JSON_TYPE,
+    versions: [TEXT, CBOR],
+    plural: 'JSON documents',
+    module: 'a JSON module',
+    read: (parts) => [newElement(JSON_ROOT, readDocument(parts))],
+    encoder() {
+      const elements: Element[] = [];
+      return {
+        survey: (element) => void elements.push(element),
+        begin: (to) => to.string(flattened(elements).value),
+        write: () => undefined,
+        end: () => undefined,
+      };
+    },
+  }),
+  isDumpedWhole: true,
+};
 
 /** Returns the document as compact text. It may be longer than a string, because a merge can make it so. */
-export function readDocument(outer: RdbReader): Buffer {
-  const reader = new RdbReader(outer.bytes, RESTORED_FACTOR * outer.stringBytesMax);
-  reader.at = outer.at;
-  const id = reader.long();
-  if (reader.length() !== STRING_PART) throw new MalformedData('a JSON document is not a string');
-  const bytes = reader.string();
-  if (reader.length() !== END) throw new MalformedData('a JSON document has several parts');
-  outer.at = reader.at;
+function readDocument(parts: ModuleReader): Buffer {
+  const bytesMax = RESTORED_FACTOR * parts.stringBytesMax;
+  const bytes = parts.string(bytesMax);
   expectWork(bytes.length * COST_MS.jsonByte);
   try {
-    const text = printJson(id === CBOR_ID ? parseCbor(bytes) : parseJson(bytes));
-    if (text.length > reader.stringBytesMax) throw new TooLong();
+    const text = printJson(parts.version === CBOR ? parseCbor(bytes) : parseJson(bytes));
+    if (text.length > bytesMax) throw new TooLong();
     return text;
   } catch (error) {
     throw error instanceof JsonError ? new MalformedData(`invalid JSON document: ${error.message}`) : error;
   }
-}
-
-/** Returns the type and the value, as consecutive buffers. */
-export function encodeDocument(text: Buffer): Buffer[] {
-  const id = Buffer.alloc(ID_BYTES);
-  id.writeBigUInt64BE(TEXT_ID);
-  return [Buffer.of(MODULE, LENGTH_64), id, Buffer.of(STRING_PART), ...encodeString(text), Buffer.of(END)];
 }

@@ -1,9 +1,15 @@
 /** Compares streams: entries, ids and counters, idempotency state, groups, consumers and pending entries. */
-import type { NodeReply } from '../../client/node-client.js';
-import { type Difference, excerpt, mismatch } from '../../migration/verify/difference.js';
-import { both, type KeyPair, type KeyReader } from '../../migration/verify/key-reader.js';
-import { PageSize } from '../../migration/verify/page-size.js';
-import { fieldsOf, type ReplyFields } from '../../migration/verify/reply-fields.js';
+
+import { runToCompletion } from '../../../cluster/collections/key-command.js';
+import type { NodeReply } from '../../protocol/resp/node-reply.js';
+import { type Difference, excerpt, mismatch } from '../comparison/difference.js';
+import type { EachElement, KeyDifference } from '../comparison/elements-difference.js';
+import { both, type KeyPair, type KeyReader } from '../comparison/key-reader.js';
+import { PageSize } from '../comparison/page-size.js';
+import { fieldsOf, type ReplyFields } from '../comparison/reply-fields.js';
+import { entryFields, PART } from './parts.js';
+import { streamPayload } from './rdb.js';
+import { streamOf } from './rdb-reader.js';
 
 /** Fields of XINFO STREAM that are compared if both sides have them. */
 const STREAM_FIELDS = [
@@ -150,4 +156,15 @@ function compareNames(
     if (!cluster.has(name)) return { reason: `${what} ${name} is missing in the cluster` };
   for (const name of cluster.keys()) if (!source.has(name)) return { reason: `${what} ${name} is only in the cluster` };
   return undefined;
+}
+
+export function streamDifference(wanted: EachElement, found: EachElement, nowMs: number): KeyDifference | undefined {
+  const canonical = (each: EachElement): Buffer =>
+    Buffer.concat(runToCompletion(streamPayload(streamOf(each()), 'redis88', nowMs)));
+  if (canonical(wanted).equals(canonical(found))) return undefined;
+  const [all, first] = [wanted, found].map((each) => [...each()].filter(({ name }) => name.startsWith(PART.entry)));
+  const isPart = first.every(
+    (entry, at) => entry.name === all.at(at)?.name && entryFields(entry).equals(entryFields(all[at])),
+  );
+  return { what: 'other entries, groups or idempotency state', isPart };
 }

@@ -1,5 +1,5 @@
 import { crc64 } from '../../../server/datatypes/rdb/crc64.js';
-import { dumped } from '../../../server/datatypes/rdb/value-payload.js';
+import { dumped } from '../../unit/server/datatypes/rdb/words.js';
 import { type Case, type CaseFamily, NUMBERS, numbersFor } from '../case.js';
 
 /** Keyspace-wide commands use a separate database, because other cases leave keys behind. */

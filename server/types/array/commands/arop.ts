@@ -8,33 +8,13 @@ import { fail, wrongArity } from '../../../commands/command-error.js';
 import { onParsed } from '../../../commands/parsed-row.js';
 import { eachOf } from '../../../datatypes/work.js';
 import type { ReplyBuffer } from '../../../protocol/resp/reply-buffer.js';
-import { decimalText } from '../rdb.js';
+import { inlineDouble } from '../memory.js';
 import { ARRAY } from '../sparse-array.js';
 import { type IndexRange, parseIndexRange } from './indexes.js';
 import { fromDouble, isBelow, type LongDouble, longDoubleText, parseLongDouble, plus, toInt64 } from './long-double.js';
 
 /** Aggregates `elements` and writes the result to `out`. */
 type Aggregation = (elements: readonly Element[], out: ReplyBuffer, args: readonly Buffer[]) => Work<void>;
-
-/**
- * Matches the doubles that Redis prints without an exponent. It uses one for numbers with many trailing zeros, and for
- * those far from 1 with many decimals.
- */
-const PLAIN_DOUBLE = /^-?(?:0|[1-9]\d*(?<!0{8}))\.\d{1,6}$|^-?(?:0\.(?!000)|[1-9]\d{0,3}\.)\d+$/;
-const DOUBLE_CHARS_MAX = 24;
-const DOUBLE = Buffer.alloc(8);
-
-/**
- * Returns the double that Redis would store, and compute with, in place of `value`. Redis does so only if the double
- * prints as the same string and its two lowest bits are zero.
- */
-export function inlineDouble(value: Buffer): number | undefined {
-  const text = value.length <= DOUBLE_CHARS_MAX ? value.toString('latin1') : '';
-  if (!PLAIN_DOUBLE.test(text)) return undefined;
-  const double = Number(text);
-  DOUBLE.writeDoubleLE(double);
-  return DOUBLE[0] % 4 === 0 && decimalText(double) === text ? double : undefined;
-}
 
 function numberIn(value: Buffer): LongDouble | undefined {
   const double = inlineDouble(value);

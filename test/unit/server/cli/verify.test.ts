@@ -2,10 +2,10 @@ import test from 'ava';
 import { Semaphore } from '../../../../cluster/background/semaphore.js';
 import { readVerifyOptions } from '../../../../server/cli/verify-options.js';
 import { compareKey } from '../../../../server/migration/verify/compare-key.js';
-import { MISSING } from '../../../../server/migration/verify/difference.js';
-import { type KeyReader, keyChanged, UnreadableKey } from '../../../../server/migration/verify/key-reader.js';
 import { type Observation, recheck } from '../../../../server/migration/verify/recheck.js';
 import { Report } from '../../../../server/migration/verify/report.js';
+import { MISSING } from '../../../../server/types/comparison/difference.js';
+import { type KeyReader, keyChanged, UnreadableKey } from '../../../../server/types/comparison/key-reader.js';
 
 function recheckWith(first: NonNullable<Observation>, ...later: Observation[]) {
   return recheck(first, async () => (later.length > 1 ? later.shift() : later[0]));

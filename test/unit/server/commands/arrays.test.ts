@@ -2,17 +2,18 @@
  * Array behaviour that the recorded replies do not cover: large arrays, limits, keyspace events, ACLs, import and
  * export.
  */
+
 import test, { type ExecutionContext } from 'ava';
 import { NodeTimers } from '../../../../cluster/ports/node-timers.js';
 import { NodeClient } from '../../../../server/client/node-client.js';
 import { FileParser } from '../../../../server/datatypes/rdb/file-parser.js';
 import { appendFooter } from '../../../../server/datatypes/rdb/payload.js';
-import { restored } from '../../../../server/datatypes/rdb/value-payload.js';
-import { RDB_VERSION } from '../../../../server/datatypes/rdb/versioned-payload.js';
+import { RDB_VERSION } from '../../../../server/datatypes/rdb/rdb-codec.js';
 import { KeyExport } from '../../../../server/migration/import-export/export-keys.js';
 import { KeyImport } from '../../../../server/migration/import-export/import-keys.js';
 import { longTest } from '../../../long-test.js';
 import { MemoryStore } from '../../../simulation/memory-store.js';
+import { restored } from '../datatypes/rdb/words.js';
 import { bulk, LiveServer } from './live-server.js';
 
 const LARGE_COUNT = 100_000;

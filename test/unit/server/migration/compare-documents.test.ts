@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { KeyPair } from '../../../../server/migration/verify/key-reader.js';
+import type { KeyPair } from '../../../../server/types/comparison/key-reader.js';
 import { compareDocuments } from '../../../../server/types/json/compare.js';
 
 function compared(printed: string, items: string, stored: string, name = 'v') {

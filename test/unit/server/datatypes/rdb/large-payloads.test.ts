@@ -1,12 +1,14 @@
 /** Large collections are encoded to and decoded from `DUMP` payloads incrementally. */
+
 import test from 'ava';
 import type { Work } from '../../../../../cluster/collections/key-command.js';
-import type { Element } from '../../../../../cluster/versioning/collection.js';
+import type { CollectionType, Element } from '../../../../../cluster/versioning/collection.js';
 import { newElement } from '../../../../../server/datatypes/new-element.js';
-import { elementsPayload, streamPayload } from '../../../../../server/datatypes/rdb/collection-payload.js';
 import { decodeForRestore } from '../../../../../server/datatypes/rdb/restored-value.js';
+import { versionedPayload } from '../../../../../server/datatypes/rdb/value-payload.js';
 import { ITEMS_PER_STEP } from '../../../../../server/datatypes/work.js';
 import { idOf } from '../../../../../server/types/stream/id.js';
+import { streamPayload } from '../../../../../server/types/stream/rdb.js';
 import { streamOf } from '../../../../../server/types/stream/rdb-reader.js';
 
 const COUNT = 5 * ITEMS_PER_STEP;
@@ -17,6 +19,11 @@ function finish<T>(work: Work<T>): { readonly result: T; readonly pauses: number
     const { done, value } = work.next();
     if (done === true) return { result: value, pauses };
   }
+}
+
+function* elementsPayload(type: CollectionType, elements: Iterable<Element>): Work<readonly Buffer[]> {
+  const all = [...elements];
+  return (yield* versionedPayload(type, { each: () => all }, 10, 0)).pieces;
 }
 
 function* fields(count = COUNT): Generator<Element, void> {
@@ -31,9 +38,9 @@ test('each encoding step consumes a bounded number of elements', (t) => {
       yield element;
     }
   }
-  const work = elementsPayload('hash', counted());
+  const work = versionedPayload('hash', { each: counted }, 10, 0);
   for (let before = 0; work.next().done !== true; before = taken) t.true(taken - before <= ITEMS_PER_STEP);
-  t.is(taken, COUNT);
+  t.is(taken, 2 * COUNT);
 });
 
 test('encoding a few large elements also takes several steps', (t) => {

@@ -1,8 +1,9 @@
 /** Tests `DUMP` payloads recorded from Redis 8.8.0 and Valkey 9.1.0. */
+
 import test from 'ava';
 import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
 import { encodeString } from '../../../../../server/datatypes/rdb/rdb-writer.js';
-import { restored } from '../../../../../server/datatypes/rdb/value-payload.js';
+import { restored } from './words.js';
 
 const FAR_MS = 4_102_444_800_000;
 
@@ -35,7 +36,11 @@ const PAYLOADS: readonly (readonly [name: string, payload: string, holds: string
     'FgMBYcAB//////////8BYgN0d28A2MMsuwMAAAFjwAPo28MsuwMAAFAAqcFKFXb5wu4=',
     `hash a 1 b two@${FAR_MS} c 3@${FAR_MS + 1000}`,
   ],
-  ['vector set', 'B4G95y2iux60AAIDAgECUAECAAUDb25lBQMqVX8CBgIBAoABAAAAAgACIAIAAoE/TUGyQG93UQAOADfUhqCQX1Y4', 'module'],
+  [
+    'vector set',
+    'B4G95y2iux60AAIDAgECUAECAAUDb25lBQMqVX8CBgIBAoABAAAAAgACIAIAAoE/TUGyQG93UQAOADfUhqCQX1Y4',
+    'unsupported: this is the value of a module. Its type is vectorset, a module type: vector sets are not supported, so keep them in a vector database',
+  ],
   [
     'array',
     'HAUAAAMBYQEBAQAAAAAAAAACAgAAAAAAAARAAwH9/////////0OEABthIHN0cmluZyB0aGF0IGlzIGEgbG9uZyBvbmUOACBlEZwNciFf',

@@ -3,9 +3,9 @@
 import test from 'ava';
 import { NO_DOTS, RollbackLog } from '../../../../../cluster/collections/rollback-log.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
-import { dumped, restored } from '../../../../../server/datatypes/rdb/value-payload.js';
 import { idText } from '../../../../../server/types/stream/id.js';
 import { Stream } from '../../../../../server/types/stream/stream.js';
+import { dumped, restored } from './words.js';
 
 const PAYLOAD =
   'GwEQAAAAAAAAAAEAAAAAAAAAAMM7QEIRQgAAABkABAEAAQEBgWECAAECIApADAAEIAkAASAJAAJgCUAVAANgCQr0BN3UoaIBAAAJACAPAgQB/wSBAAABoqHU3QUAAQAAAAQBAWcDAAMDAAAAAAAAAAEAAAAAAAAAAAAAAAAAAAAAAQAAAAAAAAACAAAAAAAAAAAi3dShogEAAAEAAAAAAAAAAwAAAAAAAAAAAAAAAAAAAACBf/////////8CAWMi3dShogEAACLd1KGiAQAAAQAAAAAAAAACAAAAAAAAAAAEaWRsZSTd1KGiAQAA//////////8AAgAAAAAAAAADAAAAAAAAAAAAAAAAAAAAAQAAAAAAAAAAgAABUYAHAQFwAQNvbmWBAAABoqHU3QUAAQEOAKldwjT1WNFf';

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { crc64 } from '../../../../../server/datatypes/rdb/crc64.js';
 import { lzfDecompress } from '../../../../../server/datatypes/rdb/lzf.js';
 import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
-import { dumped, restored } from '../../../../../server/datatypes/rdb/value-payload.js';
+import { dumped, restored } from './words.js';
 
 const MANY = 1_000_000;
 

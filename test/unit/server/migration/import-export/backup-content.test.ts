@@ -1,12 +1,13 @@
 /** Tests which data backups and exports preserve, and how they report data that they omit. */
+
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../../../../scripts/harness/processes/wait.js';
 import { crc64 } from '../../../../../server/datatypes/rdb/crc64.js';
-import { restored } from '../../../../../server/datatypes/rdb/value-payload.js';
 import { writeNewFile } from '../../../../../server/migration/import-export/new-file.js';
+import { restored } from '../../datatypes/rdb/words.js';
 import { addSiblings, cartwheel, FAR_MS, type Fixture, STALLED, siblingsOf, startFixture } from './fixture.js';
 
 /** Enough elements for a collection that is stored in rows. */

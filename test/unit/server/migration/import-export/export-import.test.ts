@@ -1,9 +1,9 @@
 import test from 'ava';
 import type { NodeClient, NodeReply } from '../../../../../server/client/node-client.js';
 import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
-import { dumped } from '../../../../../server/datatypes/rdb/value-payload.js';
 import { KeyExport } from '../../../../../server/migration/import-export/export-keys.js';
 import { KeyImport } from '../../../../../server/migration/import-export/import-keys.js';
+import { dumped } from '../../datatypes/rdb/words.js';
 
 const KEYS = 100;
 const VALUE_BYTES = 256 * 1024;

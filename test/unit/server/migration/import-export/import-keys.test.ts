@@ -1,9 +1,9 @@
 import test from 'ava';
 import type { NodeClient, NodeReply } from '../../../../../server/client/node-client.js';
 import { encodeString } from '../../../../../server/datatypes/rdb/rdb-writer.js';
-import { dumped } from '../../../../../server/datatypes/rdb/value-payload.js';
-import { WRITTEN_TYPES } from '../../../../../server/datatypes/rdb/value-types.js';
+import { STRING_TYPE } from '../../../../../server/datatypes/rdb/value-types.js';
 import { KeyImport } from '../../../../../server/migration/import-export/import-keys.js';
+import { dumped } from '../../datatypes/rdb/words.js';
 
 const BUSY_KEY = new Error('BUSYKEY Target key name already exists.');
 
@@ -30,7 +30,7 @@ test('BUSYKEY counts as written after an in-doubt write, and otherwise as kept',
       kind: 'key',
       db: 0,
       name: Buffer.from(name),
-      type: WRITTEN_TYPES.string,
+      type: STRING_TYPE,
       version: 10,
       value: Buffer.concat(value),
       expiryMs: 0,
@@ -60,7 +60,7 @@ test('batched string import resumes after transient errors', async (t) => {
       kind: 'key',
       db: 0,
       name: Buffer.from(name),
-      type: WRITTEN_TYPES.string,
+      type: STRING_TYPE,
       version: 10,
       value,
       expiryMs: 0,

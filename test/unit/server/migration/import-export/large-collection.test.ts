@@ -1,17 +1,18 @@
 import test from 'ava';
 import type { NodeClient, NodeReply } from '../../../../../server/client/node-client.js';
+import type { ImportSteps } from '../../../../../server/datatypes/rdb/rdb-codec.js';
 import { encodeLength, encodeString } from '../../../../../server/datatypes/rdb/rdb-writer.js';
-import { restored } from '../../../../../server/datatypes/rdb/value-payload.js';
-import { WRITTEN_TYPES } from '../../../../../server/datatypes/rdb/value-types.js';
 import { LargeCollectionImport } from '../../../../../server/migration/import-export/large-collection.js';
+import { listRdb } from '../../../../../server/types/list/rdb.js';
 import { Prng } from '../../../../simulation/prng.js';
+import { restored } from '../../datatypes/rdb/words.js';
 
 const ELEMENTS = Array.from({ length: 9_000 }, (_, index) => `element ${index % 1_000}`);
 const LIST = Buffer.concat([
   encodeLength(ELEMENTS.length),
   ...ELEMENTS.flatMap((element) => encodeString(Buffer.from(element))),
 ]);
-const KEY = { kind: 'key', db: 0, name: Buffer.from('k'), type: WRITTEN_TYPES.list, version: 10, expiryMs: 0 } as const;
+const KEY = { kind: 'key', db: 0, name: Buffer.from('k'), type: 1, version: 10, expiryMs: 0 } as const;
 const IN_DOUBT = new Error('INDOUBT a node has just died');
 
 /** A fake node with one key. It sometimes replies `INDOUBT`, whether or not it has applied the command. */
@@ -67,7 +68,8 @@ class FlakyNode {
 }
 
 function write(node: FlakyNode, replaces = false, value = LIST): Promise<NodeReply> {
-  return new LargeCollectionImport(node as unknown as NodeClient, { ...KEY, value }, Date.now).write(replaces);
+  const steps = listRdb.steps as ImportSteps;
+  return new LargeCollectionImport(node as unknown as NodeClient, { ...KEY, value }, steps, replaces, Date.now).write();
 }
 
 test('each element is imported once and in order despite in-doubt replies', async (t) => {

@@ -7,7 +7,7 @@ import { NodeClient } from '../../../../../server/client/node-client.js';
 import { DUMP_PIECE, decodePiece } from '../../../../../server/datatypes/dump-pieces.js';
 import { encodeRequest } from '../../../../../server/datatypes/key-function.js';
 import { type FileKey, FileParser } from '../../../../../server/datatypes/rdb/file-parser.js';
-import { RDB_VERSION } from '../../../../../server/datatypes/rdb/versioned-payload.js';
+import { RDB_VERSION } from '../../../../../server/datatypes/rdb/rdb-codec.js';
 import { KeyExport } from '../../../../../server/migration/import-export/export-keys.js';
 import { KeyImport } from '../../../../../server/migration/import-export/import-keys.js';
 import { keyDifference } from '../../../../../server/migration/import-export/key-difference.js';

@@ -1,6 +1,7 @@
 /**
  * Seeded fuzzing of JSON text, paths and both RDB encodings. Valid input round-trips, and damaged input gets an error.
  */
+
 import test from 'ava';
 import { encode, Token, Type } from 'cborg';
 import fc from 'fast-check';
@@ -8,7 +9,6 @@ import { RE2JS } from 're2js';
 import { FileParser } from '../../../../../server/datatypes/rdb/file-parser.js';
 import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
 import { encodeString } from '../../../../../server/datatypes/rdb/rdb-writer.js';
-import { dumped, restored } from '../../../../../server/datatypes/rdb/value-payload.js';
 import { Budget } from '../../../../../server/types/json/budget.js';
 import { JsonError } from '../../../../../server/types/json/json-error.js';
 import { matchesOf } from '../../../../../server/types/json/path-matches.js';
@@ -18,6 +18,7 @@ import { parseJson, printJson } from '../../../../../server/types/json/text.js';
 import { arrayOf, isContainer, type Json } from '../../../../../server/types/json/value.js';
 import { byMode } from '../../../../run-mode.js';
 import { stubMethod } from '../../../../simulation/stub-method.js';
+import { dumped, restored } from '../../datatypes/rdb/words.js';
 
 const RUNS = { numRuns: byMode(1_500, 10_000) };
 const text = fc.string({ unit: 'binary', maxLength: 5 });

@@ -3,28 +3,69 @@
  * that each knows which of the added entries it has read. Throws `MalformedData`.
  */
 
+import { chunksOf } from '../../../cluster/bytes/chunks.js';
 import { runToCompletion } from '../../../cluster/collections/key-command.js';
-import type { FileKey } from '../../datatypes/rdb/file-parser.js';
 import { appendFooter, FOOTER_BYTES } from '../../datatypes/rdb/payload.js';
+import type { EncodedKey, ImportSteps, StepTarget, Words } from '../../datatypes/rdb/rdb-codec.js';
 import { MalformedData, RdbReader } from '../../datatypes/rdb/rdb-reader.js';
-import type { Group } from '../../types/stream/group.js';
-import { idText } from '../../types/stream/id.js';
-import { nodeEntries } from '../../types/stream/rdb-nodes.js';
-import { readStream, streamVersion } from '../../types/stream/rdb-reader.js';
-
-type Words = readonly (Buffer | string)[];
+import type { Group } from './group.js';
+import { idText } from './id.js';
+import { deliveries, type Pending } from './pending-entry.js';
+import { nodeEntries } from './rdb-nodes.js';
+import { readStream, streamVersion } from './rdb-reader.js';
 
 const STEP_ENTRIES = 500;
 const STEP_BYTES = 256 * 1024;
+const PENDING_PER_STEP = 500;
 
-export class StreamSteps {
+export const streamSteps: ImportSteps = {
+  bytesMin: 4 * 1024 * 1024,
+  lengthCommand: 'XLEN',
+  async write(key, target) {
+    const steps = new StreamSteps(key);
+    await target.begin(steps.emptyPayload);
+    for (const entries of steps.batches()) {
+      const commands = entries.map((words) => ['XADD', key.name, ...words]);
+      await target.add(commands, entries.length);
+    }
+    await target.call(['XSETID', key.name, ...steps.lastIdWords]);
+    for (const { name, pending } of steps.groups()) {
+      const place = [key.name, Buffer.from(name, 'latin1')];
+      for (const some of chunksOf(pending, PENDING_PER_STEP)) await keepPending(target, place, some);
+    }
+  },
+};
+
+/**
+ * A running consumer takes a pending entry that is not written yet for a deleted one, and drops it. `place` is the key
+ * and the group.
+ */
+async function keepPending(target: StepTarget, place: Words, wanted: readonly Pending[]): Promise<void> {
+  const range = [wanted[0], wanted[wanted.length - 1]].map(({ id }) => idText(id));
+  const found = await target.call(['XPENDING', ...place, ...range, `${2 * wanted.length}`], /^NOGROUP/);
+  // A client has destroyed the group.
+  if (!Array.isArray(found)) return;
+  const present = new Set(found.map((entry) => `${entry[0]}`));
+  const claims = wanted
+    .filter(({ id }) => !present.has(idText(id)))
+    .sort((a, b) => a.deliveredMs - b.deliveredMs)
+    .map(({ id, consumer, deliveredMs, count }) => {
+      const options = ['RETRYCOUNT', `${deliveries(count)}`, 'FORCE'];
+      if (consumer === undefined) return ['XNACK', ...place, 'FAIL', 'IDS', '1', idText(id), ...options];
+      const owner = Buffer.from(consumer.name, 'latin1');
+      return ['XCLAIM', ...place, owner, '0', idText(id), 'TIME', `${deliveredMs}`, ...options, 'JUSTID'];
+    });
+  await Promise.all(claims.map((words) => target.call(words)));
+}
+
+class StreamSteps {
   /** The payload of the stream without its entries, as if none had ever been added. */
   readonly emptyPayload: Buffer;
   /** The arguments of `XSETID` after the key. */
   readonly lastIdWords: Words;
   readonly #length: number;
 
-  constructor(private readonly key: FileKey) {
+  constructor(private readonly key: EncodedKey) {
     const reader = new RdbReader(key.value);
     const readId = (): string => `${reader.long()}-${reader.long()}`;
     for (let left = 2 * reader.length(); left > 0; left--) reader.skipString();

@@ -1,4 +1,4 @@
-import type { NodeReply } from '../../client/node-client.js';
+import type { NodeReply } from '../../protocol/resp/node-reply.js';
 
 export type ReplyFields = ReadonlyMap<string, NodeReply>;
 

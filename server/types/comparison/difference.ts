@@ -1,6 +1,6 @@
 /** Describes and formats differences between the source and the cluster. */
+
 import { createHash } from 'node:crypto';
-import { countText } from '../../monitoring/status/format.js';
 
 const EXCERPT_BYTES_MAX = 40;
 const ESCAPES: Readonly<Record<string, string>> = { '"': '\\"', '\\': '\\\\', '\n': '\\n', '\r': '\\r', '\t': '\\t' };
@@ -38,7 +38,7 @@ export function excerpt(bytes: Buffer | null | undefined): string {
 }
 
 export function longValueText(length: number, sha256: string): string {
-  return `${countText(length)} bytes (SHA-256 ${sha256.slice(0, 32)})`;
+  return `${length.toLocaleString('en-US')} bytes (SHA-256 ${sha256.slice(0, 32)})`;
 }
 
 /** Formats an expiry given as Unix time in ms. A negative number means no expiry. */

@@ -1,5 +1,6 @@
 /** Compares the expiry times of keys and hash fields. */
-import type { NodeReply } from '../../client/node-client.js';
+
+import type { NodeReply } from '../../protocol/resp/node-reply.js';
 import { type Difference, expiryText, mismatch } from './difference.js';
 import type { KeyReader } from './key-reader.js';
 

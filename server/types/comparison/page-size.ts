@@ -1,6 +1,10 @@
-import type { NodeReply } from '../../client/node-client.js';
-import { PAGE_BYTES, PAGE_ELEMENTS_FIRST, PAGE_ELEMENTS_MAX } from './limits.js';
+import type { NodeReply } from '../../protocol/resp/node-reply.js';
 
+/** The intended size of one page of a collection or a long string. */
+export const PAGE_BYTES = 256 * 2 ** 10;
+/** The first page is small because the size of the elements is not known yet. */
+const PAGE_ELEMENTS_FIRST = 16;
+export const PAGE_ELEMENTS_MAX = 1000;
 const GROWTH_MAX = 8;
 
 /** The number of elements to request next, adapted so that a page has about `PAGE_BYTES`. */
