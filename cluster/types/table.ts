@@ -34,6 +34,7 @@ const ROWS = [
   row(4, 'stream', { layout: 'runs', preloading: 'never', isCounted: isStreamEntry }),
   row(5, 'array', { needsAllElements: true, preloading: 'never', isCounted: isArrayItem, isEmpty: hasOnlyCursor }),
   row(6, JSON_TYPE, { layout: 'one row', arithmetic: JSON_NUMBERS, isEmpty: hasNoRoot, rootOf: documentRoot }),
+  row(7, 'CMSk-TYPE', { feature: 'extendedTypes', carriesEntries: true, preloading: 'never' }),
 ];
 
 export type CollectionType = (typeof ROWS)[number]['name'];

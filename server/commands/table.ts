@@ -2,6 +2,7 @@ import type { NamedFunction } from '../datatypes/key-function.js';
 import { namedFunction } from '../datatypes/key-function.js';
 import type { DescribedCommand } from '../protocol/catalog/described-command.js';
 import { arrayCommands } from '../types/array/commands/arrays.js';
+import { countMinCommands } from '../types/count-min/commands/count-min.js';
 import { hashCommands } from '../types/hash/commands/hashes.js';
 import { jsonCommands } from '../types/json/commands/json.js';
 import { listCommands } from '../types/list/commands/lists.js';
@@ -78,6 +79,7 @@ const ROWS: readonly CommandRow[] = [
   ...streamCommands,
   ...arrayCommands,
   ...jsonCommands,
+  ...countMinCommands,
   ...hyperloglogCommands,
   ...counterCommands,
   ...keyCommands,

@@ -24,9 +24,9 @@ export const aclDifferences: readonly AllowedDifference[] = [
     normalize: sharedNames,
   },
   {
-    reason: 'the recorded Redis has no JSON module, which would add its category',
+    reason: 'the recorded Redis has no modules, which would add their categories',
     when: /^ACL CAT$/,
-    normalize: (reply) => reply.replace(/^\*23(.*)\$4\r\njson\r\n$/s, '*22$1'),
+    normalize: (reply) => reply.replace(/^\*\d+(.*)\$4\r\njson\r\n.*$/s, '*22$1'),
   },
   {
     reason: 'DELEX is also in @keyspace, so that existing rules keep their meaning',

@@ -46,9 +46,9 @@ export const allowedDifferences: readonly AllowedDifference[] = [
     normalize: (reply) => reply.replace(/^([$=])\d+.*Redis ver\. [\d.]+\s*$/s, '$1'),
   },
   {
-    reason: 'we report JSON as a module, and the recorded Redis has only vector sets',
+    reason: 'we report the modules that are built in, and the recorded Redis has only vector sets',
     when: /^MODULE LIST$/i,
-    normalize: either(/^\*1\r\n.*vectorset/s, /^\*1\r\n.*ReJSON/s),
+    normalize: either(/^\*1\r\n.*vectorset/s, /^\*\d\r\n.*ReJSON/s),
   },
   {
     reason: 'Redis checks a client name only up to a NUL byte',
@@ -209,7 +209,13 @@ export const allowedDifferences: readonly AllowedDifference[] = [
       const payload = treeOf(reply);
       const value = typeof payload === 'string' ? restored(Buffer.from(payload, 'latin1'), 2 ** 30) : 'none';
       if (typeof value === 'string') return reply;
-      if (value.type === 'stream' || value.type === 'array' || value.type === 'ReJSON-RL')
+      if (
+        value.type !== 'string' &&
+        value.type !== 'list' &&
+        value.type !== 'set' &&
+        value.type !== 'hash' &&
+        value.type !== 'zset'
+      )
         return dumped(value).toString('latin1');
       const texts = value.words.map((word) => word.toString('latin1'));
       const pairs = texts.flatMap((text, at) => (at % 2 === 0 ? [JSON.stringify([text, texts[at + 1]])] : []));

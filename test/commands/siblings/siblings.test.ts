@@ -1,6 +1,8 @@
 /** A key with siblings must behave like a key that holds their merged value. */
+
 import test, { type ExecutionContext } from 'ava';
 import { commandRows } from '../../../server/commands/table.js';
+import { moduleOfCommand } from '../../../server/types/module-commands.js';
 import { longTest } from '../../long-test.js';
 import { byMode, SEED } from '../../run-mode.js';
 import { Prng } from '../../simulation/prng.js';
@@ -61,10 +63,10 @@ test('every command that takes a key has a request for keys with siblings', (t) 
     .filter(({ keys }) => keys !== undefined && !keys.flags.includes('not_key'))
     .map(({ name }) => name);
   t.true(names.includes('object encoding'));
-  // A JSON document has no large form. Its siblings are tested in `test/simulation/sites/json.test.ts`.
+  // The siblings of the types of modules are tested in `test/simulation/`, in `sites/json.test.ts` and `sketches/`.
   const isCovered = (name: string): boolean => lines.some((line) => line.toLowerCase().startsWith(`${name} `));
   t.deepEqual(
-    names.filter((name) => !isCovered(name) && !UNMERGED.includes(name) && !name.startsWith('json.')),
+    names.filter((name) => !isCovered(name) && !UNMERGED.includes(name) && moduleOfCommand(name) === undefined),
     [],
   );
 });

@@ -50,6 +50,24 @@ const TYPES: readonly [type: string, created: string[], edited: string[] | undef
   [JSON_TYPE, ['{"a":1,"z":1.0}'], ['a', '[18446744073709551615,1.0]'], ['JSON.NUMINCRBY', '$.a', '1']],
 ];
 
+/** The types whose items cannot be listed: the values of a new key and of an addition, and a property afterwards. */
+const UNLISTED: readonly [type: string, created: string[], added: string[], property: [string, string]][] = [
+  ['CMSk-TYPE', ['200', '3'], ['item', '7'], ['count', '7']],
+];
+
+test.serial('a key without a listing is created, added to, and described by its properties', async (t) => {
+  const { call } = (await start(t, 1)).api;
+  for (const [type, created, added, property] of UNLISTED) {
+    await call('create', { key: type, type, values: created, ttlSeconds: 0 });
+    await call('add', { key: type, type, id: '', version: null, digest: null, values: added });
+    const { properties } = await call('key', { key: type });
+    t.deepEqual(
+      properties.find(([name]) => name === property[0]),
+      property,
+    );
+  }
+});
+
 test.serial('a change applies only to what was shown, for every type and kind of keyspace', async (t) => {
   const { address, other } = await start(t, 3, ...KEYSPACES);
   const rules = ['~plain:*', '~strict:*', '~siblings:*', '+@read', '+@write', '+@transaction', '-@dangerous'];
@@ -57,7 +75,7 @@ test.serial('a change applies only to what was shown, for every type and kind of
   const { status, call, show, showKey } = await openApi(address, { user: 'editor', password: 'pw' });
   t.deepEqual(
     (await call('types', {})).map(({ name }) => name),
-    TYPES.map(([type]) => type),
+    [...TYPES, ...UNLISTED].map(([type]) => type),
   );
   for (const keyspace of ['plain', 'strict', 'siblings']) {
     for (const [type, values, edited, [rival, ...words]] of TYPES) {

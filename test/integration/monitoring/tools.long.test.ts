@@ -74,7 +74,10 @@ function mapOf(reply: unknown): ReadonlyMap<unknown, unknown> {
 test.serial('Redis Insight finds a cluster without sentinels, and with JSON', async (t) => {
   await t.throwsAsync(plain.call('SENTINEL', 'MASTERS'));
   t.is(readInfo(await plain.cluster('INFO')).get('cluster_state'), 'ok');
-  t.like(await plain.module('LIST'), [['name', 'ReJSON']]);
+  t.like(await plain.module('LIST'), [
+    ['name', 'ReJSON'],
+    ['name', 'bf'],
+  ]);
   t.deepEqual(await plain.config('GET', 'databases'), ['databases', '16']);
   t.deepEqual(await plain.config('GET', 'io-threads'), ['io-threads', '1']);
 });

@@ -46,6 +46,7 @@ export const FILLS: Readonly<Record<string, Fill>> = {
   stream: { create: STREAM, write: 'XADD $key * f v' },
   pending: { create: `${STREAM}; XREADGROUP GROUP g c STREAMS $key >`, write: 'XADD $key * f v' },
   array: { create: 'ARMSET $key (# v); ARLEN $key', write: 'ARSET $key # w' },
+  cms: { create: 'CMS.INITBYDIM $key 100000 2; CMS.INCRBY $key (e# 1); CMS.INFO $key', write: 'CMS.INCRBY $key n# 1' },
   json: { create: `${DOCUMENT}; JSON.ARRAPPEND $key $.rest (#); JSON.TYPE $key`, write: 'JSON.SET $key $.n 1' },
 };
 

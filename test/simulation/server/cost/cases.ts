@@ -100,6 +100,9 @@ const DOCUMENTS =
   JSON.ARRAPPEND $json $.a (#) | JSON.ARRINSERT $json $.a 0 (#) | JSON.ARRINDEX $json $.a 1 | JSON.ARRLEN $json $.a
   JSON.ARRPOP $json $.a | JSON.ARRTRIM $json $.a 0 0 | JSON.OBJKEYS $json $.o | JSON.OBJLEN $json $.o`);
 
+const COUNT_MIN = cases(`CMS.INITBYDIM $new 100000 5 | CMS.INITBYPROB $new 0.0001 0.01 | CMS.INCRBY $cms (e# 1)
+  CMS.QUERY $cms (e#) | CMS.INFO $cms`);
+
 const KEYS = cases(`DEL ($string) | UNLINK ($string) | EXISTS ($string) | EXISTS $hash | TOUCH ($string) | TYPE $hash
   RENAME $string $new | RENAME $hash $new | RENAMENX $string $new | COPY $string $new | MOVE $string 1 | DUMP $string
   RESTORE $new 0 $payload | RESTORE-ASKING $new 0 $payload | OBJECT ENCODING $hash | OBJECT IDLETIME $hash
@@ -151,6 +154,8 @@ export const CASES: readonly Case[] = [
   ...cases('FLUSHDB | FLUSHALL', ['connections', 'keys']),
   ...cases('SWAPDB 2 3', ['connections']),
   ...[STRINGS, HASHES, SETS, SORTED_SETS, LISTS, STREAMS, ARRAYS, DOCUMENTS].flat(),
+  ...COUNT_MIN,
+  ...cases('CMS.MERGE $cms $n ($cms2)', ['elements'], true),
   ...[KEYS, TRANSACTIONS, MESSAGES, CONNECTIONS, SERVER].flat(),
   ...cases(
     'HGETALL $hash | HKEYS $hash | HVALS $hash | SMEMBERS $set | COPY $hash $new | DUMP $hash',

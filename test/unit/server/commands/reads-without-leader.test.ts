@@ -7,7 +7,7 @@ const LONG_WORD = 'x'.repeat(20_000);
 
 /**
  * All read-only commands. `h`, `l`, `s`, `z`, `x`, `a` and `geo` are collections, each tested small and large. `k`, `n`
- * and `hll` are strings, and `j` is a JSON document.
+ * and `hll` are strings, `j` is a JSON document, and `cms` a count-min sketch.
  */
 const READS = `
   BITCOUNT k | BITFIELD_RO k GET u8 0 | BITPOS k 1 | DUMP k | DUMP h | EXISTS k h | EXPIRETIME h | GEODIST geo 1 2 | GEOHASH geo 1
@@ -24,7 +24,8 @@ const READS = `
   ZREVRANK z 1 | ZSCAN z 0 | ZSCORE z 1 | ZUNION 2 z z2 | HTTL h FIELDS 1 1 | HPTTL h FIELDS 1 1 | HEXPIRETIME h FIELDS 1 1
   HPEXPIRETIME h FIELDS 1 1 | ARGET a 1 | ARMGET a 1 2 | ARGETRANGE a 0 2 | ARSCAN a 0 9 | ARLEN a | ARCOUNT a | ARNEXT a
   ARLASTITEMS a 2 | ARGREP a - + MATCH 1 | AROP a 0 9 SUM | ARINFO a | JSON.GET j | JSON.MGET j k $ | JSON.TYPE j
-  JSON.RESP j | JSON.DEBUG MEMORY j | JSON.STRLEN j $ | JSON.ARRLEN j | JSON.ARRINDEX j $ 1 | JSON.OBJKEYS j $ | JSON.OBJLEN j $`
+  JSON.RESP j | JSON.DEBUG MEMORY j | JSON.STRLEN j $ | JSON.ARRLEN j | JSON.ARRINDEX j $ 1 | JSON.OBJKEYS j $ | JSON.OBJLEN j $
+  CMS.QUERY cms a | CMS.INFO cms`
   .split(/[|\n]/)
   .map((line) => line.trim())
   .filter((line) => line !== '');
@@ -45,8 +46,15 @@ const FILLING: Readonly<Record<string, (at: number, word: string) => string>> = 
   x: (at, word) => `XADD x ${at}-1 f ${word}`,
   x2: (at, word) => `XADD x2 ${at}-1 f ${word}`,
 };
-const STRINGS = ['SET k value', 'SET n 12', 'PFADD hll a b', 'PFADD hll2 b c', 'JSON.SET j $ [1]'];
-const KEYS = new Set([...Object.keys(FILLING), 'k', 'n', 'hll', 'hll2', 'j']);
+const STRINGS = [
+  'SET k value',
+  'SET n 12',
+  'PFADD hll a b',
+  'PFADD hll2 b c',
+  'JSON.SET j $ [1]',
+  'CMS.INITBYDIM cms 9 2',
+];
+const KEYS = new Set([...Object.keys(FILLING), 'k', 'n', 'hll', 'hll2', 'j', 'cms']);
 
 /** Adds the hash tag to every key in the command, so that all keys share a slot. */
 function withHashTag(tag: string, line: string): string {

@@ -13,8 +13,13 @@ test('HELLO switches the protocol and returns server information', async (t) => 
   const id = await client.ask('CLIENT ID');
   const pairs = (proto: number) =>
     `${bulk('server') + bulk('redis') + bulk('version') + bulk('8.8.0') + bulk('proto')}:${proto}\r\n${bulk('id')}${id}` +
-    `${bulk('mode') + bulk('standalone') + bulk('role') + bulk('master') + bulk('modules')}*1\r\n` +
-    `${proto === 2 ? '*8' : '%4'}\r\n${bulk('name') + bulk('ReJSON') + bulk('ver')}:80800\r\n${bulk('path') + bulk('') + bulk('args')}*0\r\n`;
+    `${bulk('mode') + bulk('standalone') + bulk('role') + bulk('master') + bulk('modules')}*2\r\n` +
+    ['ReJSON', 'bf']
+      .map(
+        (name) =>
+          `${proto === 2 ? '*8' : '%4'}\r\n${bulk('name') + bulk(name) + bulk('ver')}:80800\r\n${bulk('path') + bulk('') + bulk('args')}*0\r\n`,
+      )
+      .join('');
   t.is(await client.ask('HELLO'), `*14\r\n${pairs(2)}`);
   t.is(await client.ask('HELLO 3 AUTH default any SETNAME me'), `%7\r\n${pairs(3)}`);
   t.is(await client.ask('CLIENT GETNAME'), bulk('me'));
