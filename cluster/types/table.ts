@@ -1,6 +1,8 @@
 /** The collection types. Storage and merging ask this table, and name no type. */
+
 import { DECIMALS, DOUBLES } from './arithmetic.js';
 import { hasOnlyCursor, isArrayItem } from './array.js';
+import { BLOOM_TYPE, hasNoLayer, joinPages } from './bloom.js';
 import { documentRoot, hasNoRoot, JSON_NUMBERS, JSON_TYPE } from './json.js';
 import { isStreamEntry } from './stream.js';
 import type { TypeRow } from './type-row.js';
@@ -35,6 +37,13 @@ const ROWS = [
   row(5, 'array', { needsAllElements: true, preloading: 'never', isCounted: isArrayItem, isEmpty: hasOnlyCursor }),
   row(6, JSON_TYPE, { layout: 'one row', arithmetic: JSON_NUMBERS, isEmpty: hasNoRoot, rootOf: documentRoot }),
   row(7, 'CMSk-TYPE', { feature: 'extendedTypes', carriesEntries: true, preloading: 'never' }),
+  row(8, BLOOM_TYPE, {
+    feature: 'extendedTypes',
+    carriesEntries: true,
+    join: joinPages,
+    preloading: 'never',
+    isEmpty: hasNoLayer,
+  }),
 ];
 
 export type CollectionType = (typeof ROWS)[number]['name'];

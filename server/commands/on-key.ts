@@ -24,18 +24,25 @@ import type { Server } from './server.js';
 const ERROR = 45; // ASCII '-'
 
 /** A command definition with a key function in place of the handler. */
-interface KeyRow<T> extends Omit<CommandRow, 'run'>, Omit<KeyFunction<T>, 'type'> {
+export interface KeyRow<T> extends Omit<CommandRow, 'run'>, Omit<KeyFunction<T>, 'type'> {
+  /** Whether `value-max-len` does not apply to the arguments, because the command stores them in parts. */
+  readonly takesLongValues?: true;
   /** Validates the arguments before the key is read, as Redis does. Returns an error message if they are invalid. */
   readonly check?: (args: readonly Buffer[]) => string | undefined;
 }
 
 /** Defines a command whose first argument is the key. Its flags determine whether it reads or writes. */
-export function onKey<T>(type: DataType<T>, { run, check, needs, onlyAdds, wrongType, ...row }: KeyRow<T>): CommandRow {
+export function onKey<T>(
+  type: DataType<T>,
+  { run, check, needs, onlyAdds, wrongType, takesLongValues, ...row }: KeyRow<T>,
+): CommandRow {
   const known = redisCommand(row.name);
   const flags = row.flags ?? known?.flags ?? [];
   const onKey = namedFunction(row.name, { type, run, needs, onlyAdds, wrongType });
   const isRandom = known?.tips?.includes('nondeterministic_output') === true;
-  const handler = flags.includes('write') ? writeHandler(onKey) : readHandler(onKey, !isRandom);
+  const handler = flags.includes('write')
+    ? writeHandler(onKey, takesLongValues === true)
+    : readHandler(onKey, !isRandom);
   return {
     ...row,
     onKey,
@@ -52,11 +59,11 @@ function checked(check: (args: Call['args']) => string | undefined, handler: Han
 }
 
 /** Returns a handler that runs the function on the key's leader. */
-function writeHandler(called: NamedFunction): Handler {
+function writeHandler(called: NamedFunction, takesLongValues: boolean): Handler {
   return (call) => {
     const { server, slot, job, args } = call;
     checkKey(call, args[1]);
-    checkValues(call, 2, 1);
+    if (!takesLongValues) checkValues(call, 2, 1);
     runAtLeader(server, slot, job.keys, job.addressOf(args[1]), new KeyRequest(called, args, slot.resp));
   };
 }

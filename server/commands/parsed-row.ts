@@ -4,9 +4,9 @@ import type { DataType } from '../../cluster/collections/data-type.js';
 import type { KeyCall, KeyFunction } from '../datatypes/key-type.js';
 import type { CommandRow, Handler } from './command.js';
 import { CommandError, caught, fail } from './command-error.js';
-import { onKey } from './on-key.js';
+import { type KeyRow, onKey } from './on-key.js';
 
-interface ParsedRow<T, Parsed> extends Omit<CommandRow, 'run'>, Omit<KeyFunction, 'type' | 'run'> {
+interface ParsedRow<T, Parsed> extends Omit<KeyRow<T>, 'run' | 'check'> {
   /** May throw a `CommandError`, whose text is sent as latin1. */
   parse(args: readonly Buffer[]): Parsed;
   /** Like `KeyFunction.run`. Must not throw a `CommandError` or modify `parsed`. */

@@ -2,6 +2,7 @@ import type { NamedFunction } from '../datatypes/key-function.js';
 import { namedFunction } from '../datatypes/key-function.js';
 import type { DescribedCommand } from '../protocol/catalog/described-command.js';
 import { arrayCommands } from '../types/array/commands/arrays.js';
+import { bloomCommands } from '../types/bloom/commands/bloom.js';
 import { countMinCommands } from '../types/count-min/commands/count-min.js';
 import { hashCommands } from '../types/hash/commands/hashes.js';
 import { jsonCommands } from '../types/json/commands/json.js';
@@ -80,6 +81,7 @@ const ROWS: readonly CommandRow[] = [
   ...arrayCommands,
   ...jsonCommands,
   ...countMinCommands,
+  ...bloomCommands,
   ...hyperloglogCommands,
   ...counterCommands,
   ...keyCommands,

@@ -161,7 +161,7 @@ export class KeyRequest implements KeyCommand {
     { nowMs, random, position, valueBytesMax, keyAndNameBytesMax }: KeyContext,
     mayTake = this.turn && takesOldEnough(this.turn),
   ): Buffer | Work<Buffer> {
-    if (live === undefined) return errorReply(this.fn.wrongType ?? WRONG_TYPE);
+    if (live === undefined) return this.#wrongTypeReply();
     const out = replies;
     const { length } = live.log;
     const wasMissing = this.requested !== REQUESTED.nothing && live.isMissing;
@@ -188,6 +188,15 @@ export class KeyRequest implements KeyCommand {
     if (first.done === true) return this.#respond(live, out, first.value, length, wasMissing);
     replies = new ReplyBuffer(new BufferPool());
     return this.#resume(live, out, result, length, wasMissing);
+  }
+
+  #wrongTypeReply(): Buffer {
+    const { wrongType = WRONG_TYPE } = this.fn;
+    if (typeof wrongType === 'string') return errorReply(wrongType);
+    replies.clear();
+    replies.resp = this.resp;
+    wrongType(this.args, replies);
+    return replies.takeAll();
   }
 
   *#resume(

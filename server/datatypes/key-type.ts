@@ -42,8 +42,8 @@ export interface KeyFunction<T = unknown> {
    * long-running command returns `Work`, which yields so that other requests can run.
    */
   run(held: T, call: KeyCall): string | undefined | Work<string | undefined>;
-  /** The error for a key of another type, if it is not the usual one. */
-  readonly wrongType?: string | undefined;
+  /** The error for a key of another type, if it is not the usual one, or a function that writes a reply instead. */
+  readonly wrongType?: string | ((args: readonly Buffer[], out: ReplyBuffer) => void) | undefined;
   /** What the command accesses of a large collection. The default is any element. */
   readonly needs?: NeededElements | undefined;
   /** Whether the command only adds elements without reading any, so that it merges with any state on other nodes. */

@@ -2,6 +2,7 @@
 
 import type { CollectionType } from '../../cluster/versioning/collection.js';
 import { arrayType } from './array/type.js';
+import { bloomType } from './bloom/type.js';
 import { countMinType } from './count-min/type.js';
 import { hashType } from './hash/type.js';
 import { jsonType } from './json/type.js';
@@ -21,6 +22,7 @@ export const TYPE_MODULES: readonly TypeModule[] = [
   arrayType,
   jsonType,
   countMinType,
+  bloomType,
 ];
 
 const BY_NAME = new Map(TYPE_MODULES.map((type) => [type.name, type]));

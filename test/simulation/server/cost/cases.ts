@@ -103,6 +103,11 @@ const DOCUMENTS =
 const COUNT_MIN = cases(`CMS.INITBYDIM $new 100000 5 | CMS.INITBYPROB $new 0.0001 0.01 | CMS.INCRBY $cms (e# 1)
   CMS.QUERY $cms (e#) | CMS.INFO $cms`);
 
+const FILTERS =
+  cases(`BF.RESERVE $new 0.01 9000000 | BF.ADD $bloom n# | BF.MADD $bloom (n#) | BF.INSERT $bloom ITEMS (n#)
+  BF.EXISTS $bloom e# | BF.MEXISTS $bloom (e#) | BF.INFO $bloom | BF.CARD $bloom | BF.SCANDUMP $bloom 0
+  BF.LOADCHUNK $bloom 1#0 v`);
+
 const KEYS = cases(`DEL ($string) | UNLINK ($string) | EXISTS ($string) | EXISTS $hash | TOUCH ($string) | TYPE $hash
   RENAME $string $new | RENAME $hash $new | RENAMENX $string $new | COPY $string $new | MOVE $string 1 | DUMP $string
   RESTORE $new 0 $payload | RESTORE-ASKING $new 0 $payload | OBJECT ENCODING $hash | OBJECT IDLETIME $hash
@@ -153,9 +158,9 @@ export const CASES: readonly Case[] = [
   // Each tracking client gets an invalidation.
   ...cases('FLUSHDB | FLUSHALL', ['connections', 'keys']),
   ...cases('SWAPDB 2 3', ['connections']),
-  ...[STRINGS, HASHES, SETS, SORTED_SETS, LISTS, STREAMS, ARRAYS, DOCUMENTS].flat(),
   ...COUNT_MIN,
   ...cases('CMS.MERGE $cms $n ($cms2)', ['elements'], true),
+  ...[STRINGS, HASHES, SETS, SORTED_SETS, LISTS, STREAMS, ARRAYS, DOCUMENTS, FILTERS].flat(),
   ...[KEYS, TRANSACTIONS, MESSAGES, CONNECTIONS, SERVER].flat(),
   ...cases(
     'HGETALL $hash | HKEYS $hash | HVALS $hash | SMEMBERS $set | COPY $hash $new | DUMP $hash',
