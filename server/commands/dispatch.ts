@@ -26,6 +26,7 @@ import { tryAsTransaction } from './implicit-transaction.js';
 import { expectWorkFor } from './large-job.js';
 import { type Start, startInOrder } from './ordering.js';
 import { unconfirmedPatternError } from './pattern-check.js';
+import { mayCheckKey, refuseByKey } from './refused-commands.js';
 import { declaresNoWrites } from './scripting/eval-script.js';
 import type { Server } from './server.js';
 import { explainMissingCommand } from './unsupported-features.js';
@@ -106,7 +107,8 @@ export class Dispatcher implements RequestHandler {
     let command = this.#commands.find(name);
     if (command === undefined) {
       if (HTTP_WORD.test(name.toString('latin1'))) this.#refuseBrowser(connection);
-      this.#reject(call, unknownCommand(args));
+      if (mayCheckKey(call, this.#commands)) refuseByKey(call, unknownCommand(args));
+      else this.#reject(call, unknownCommand(args));
       return;
     }
     const subcommandName = args[1];

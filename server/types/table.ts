@@ -21,8 +21,8 @@ export const TYPE_MODULES: readonly TypeModule[] = [
   streamType,
   arrayType,
   jsonType,
-  countMinType,
   bloomType,
+  countMinType,
 ];
 
 const BY_NAME = new Map(TYPE_MODULES.map((type) => [type.name, type]));

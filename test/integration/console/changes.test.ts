@@ -52,6 +52,7 @@ const TYPES: readonly [type: string, created: string[], edited: string[] | undef
 
 /** The types whose items cannot be listed: the values of a new key and of an addition, and a property afterwards. */
 const UNLISTED: readonly [type: string, created: string[], added: string[], property: [string, string]][] = [
+  ['MBbloom--', ['0.01', '100'], ['item'], ['Number of items inserted', '1']],
   ['CMSk-TYPE', ['200', '3'], ['item', '7'], ['count', '7']],
 ];
 

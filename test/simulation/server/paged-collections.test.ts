@@ -102,7 +102,7 @@ test.serial(
         'ITEMS',
         ...Array.from({ length: 100 }, (_, at) => at),
       );
-      await client.call('BF.ADD', 'seen', 'first');
+      for (const item of ['first', 'second']) await client.call('BF.ADD', 'seen', item);
       const scans = stage.cluster.small.machines.flatMap(({ node }) =>
         node ? [recordReads(node.replica.elements)] : [],
       );

@@ -32,6 +32,15 @@ test('the commands of missing Redis modules are unknown, with an explanation', a
   t.is(await client.ask('vadder'), "-ERR unknown command 'vadder'\r\n");
 });
 
+test('a command of a missing type gets WRONGTYPE for an existing key, if the user may see the key', async (t) => {
+  const client = await t.context.connect();
+  await client.ask('SET k v');
+  t.regex(await client.ask('CF.ADD k a'), /^-WRONGTYPE/);
+  await client.ask('ACL SETUSER guest on nopass +@all ~other');
+  await client.ask('AUTH guest any');
+  t.regex(await client.ask('CF.ADD k a'), /^-ERR unknown command 'CF.ADD': cuckoo filters/);
+});
+
 test('an unknown command is quoted with the beginning of its arguments', async (t) => {
   const client = await t.context.connect();
   const [x, y] = ['x'.repeat(150), 'y'.repeat(100)];

@@ -7,7 +7,7 @@ const LONG_WORD = 'x'.repeat(20_000);
 
 /**
  * All read-only commands. `h`, `l`, `s`, `z`, `x`, `a` and `geo` are collections, each tested small and large. `k`, `n`
- * and `hll` are strings, `j` is a JSON document, and `cms` a count-min sketch.
+ * and `hll` are strings, `j` is a JSON document, `cms` a count-min sketch and `bf` a Bloom filter.
  */
 const READS = `
   BITCOUNT k | BITFIELD_RO k GET u8 0 | BITPOS k 1 | DUMP k | DUMP h | EXISTS k h | EXPIRETIME h | GEODIST geo 1 2 | GEOHASH geo 1
@@ -25,7 +25,7 @@ const READS = `
   HPEXPIRETIME h FIELDS 1 1 | ARGET a 1 | ARMGET a 1 2 | ARGETRANGE a 0 2 | ARSCAN a 0 9 | ARLEN a | ARCOUNT a | ARNEXT a
   ARLASTITEMS a 2 | ARGREP a - + MATCH 1 | AROP a 0 9 SUM | ARINFO a | JSON.GET j | JSON.MGET j k $ | JSON.TYPE j
   JSON.RESP j | JSON.DEBUG MEMORY j | JSON.STRLEN j $ | JSON.ARRLEN j | JSON.ARRINDEX j $ 1 | JSON.OBJKEYS j $ | JSON.OBJLEN j $
-  CMS.QUERY cms a | CMS.INFO cms`
+  CMS.QUERY cms a | CMS.INFO cms | BF.EXISTS bf a | BF.MEXISTS bf a b | BF.INFO bf | BF.CARD bf | BF.SCANDUMP bf 1`
   .split(/[|\n]/)
   .map((line) => line.trim())
   .filter((line) => line !== '');
@@ -53,8 +53,9 @@ const STRINGS = [
   'PFADD hll2 b c',
   'JSON.SET j $ [1]',
   'CMS.INITBYDIM cms 9 2',
+  'BF.ADD bf a',
 ];
-const KEYS = new Set([...Object.keys(FILLING), 'k', 'n', 'hll', 'hll2', 'j', 'cms']);
+const KEYS = new Set([...Object.keys(FILLING), 'k', 'n', 'hll', 'hll2', 'j', 'cms', 'bf']);
 
 /** Adds the hash tag to every key in the command, so that all keys share a slot. */
 function withHashTag(tag: string, line: string): string {

@@ -1,4 +1,5 @@
 /** The expected sizes and bits are those of RedisBloom 8.8. */
+import { setTimeout } from 'node:timers/promises';
 import test from 'ava';
 import fc from 'fast-check';
 import { Redis } from 'ioredis';
@@ -25,6 +26,17 @@ const call = (name: string, ...words: Word[]): Promise<unknown> =>
     .catch(messageOf);
 const dump = async (key: string): Promise<Buffer> => (await next().callBuffer('DUMP', key)) as Buffer;
 const items = (count: number): string[] => Array.from({ length: count }, (_, at) => `n${at}`);
+
+/** Until the nodes of a new cluster have caught up, an addition counts double, as in a network partition. */
+async function countsDouble(key: string): Promise<boolean> {
+  await call('DEL', key);
+  await call('BF.INSERT', key, 'CAPACITY', 2, 'ITEMS', 'a', 'b');
+  return String(await call('BF.INFO', key, 'FILTERS')) !== '1';
+}
+
+test.before(async () => {
+  while ((await Promise.all(items(40).map(countsDouble))).includes(true)) await setTimeout(20);
+});
 
 async function chunksOf(key: string): Promise<Chunk[]> {
   const chunks: Chunk[] = [];
