@@ -36,7 +36,8 @@ for (const model of MODELS) {
     t.deepEqual([libraries, ofModules], [1, foreign]);
     // One key is in another database.
     t.is(written, Object.keys(saved.dumps).length + 1 - foreign);
-    if (foreign > 0) t.true(keys.examples.includes('"vectors": its type is vectorset, a module type'));
+    if (foreign > 0)
+      t.regex(keys.examples.join(), /"vectors": its type is vectorset, a module type: vector sets are not/);
     t.is(String(await client.call('GET', 'elsewhere')), '3');
     await assertRecordedReplies(t, model, saved);
   });

@@ -60,12 +60,19 @@ export class MigrateTarget {
     }
   }
 
-  async request(...words: readonly (Buffer | string)[]): Promise<Exclude<NodeReply, Error>> {
+  /** Rejects only if the connection fails. */
+  async call(...words: readonly (Buffer | string)[]): Promise<NodeReply> {
     this.#waiting++;
     const reply = await this.#client.call(...words).catch(() => {
       throw new MigrationError(this.#isConnected ? READ_ERROR : CONNECT_ERROR, true);
     });
     this.#waiting--;
+    return reply;
+  }
+
+  /** Like `call`, but also rejects after an error reply. */
+  async request(...words: readonly (Buffer | string)[]): Promise<Exclude<NodeReply, Error>> {
+    const reply = await this.call(...words);
     if (reply instanceof Error) {
       throw new MigrationError(`ERR Target instance replied with error: ${reply.message}`, false);
     }

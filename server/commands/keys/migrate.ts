@@ -6,6 +6,8 @@
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { InFlight } from '../../client/in-flight.js';
+import { divided, explainRefusal, isDivisible } from '../../migration/to-redis/module-values.js';
+import { BULK_BYTES_MIN, bulkBytesMax } from '../../migration/to-redis/size-limit.js';
 import type { KeySpec } from '../../protocol/catalog/described-command.js';
 import { type ExpiringFields, expiryCommands } from '../../types/hash/rdb.js';
 import { checkKeys } from '../arguments/key-argument.js';
@@ -176,7 +178,20 @@ async function restore(target: MigrateTarget, name: Buffer, read: ReadKey, repla
     const [known] = (await target.request('COMMAND', 'INFO', 'hpexpireat')) as readonly unknown[];
     if (!Array.isArray(known)) throw new MigrationError(NO_FIELD_EXPIRY, false);
   }
-  await target.request('RESTORE', name, `${expiryMs}`, value, 'ABSTTL', ...(replaces ? ['REPLACE'] : []));
+  const mayBeTooLong = value.length > BULK_BYTES_MIN && isDivisible(value);
+  const bytesMax = mayBeTooLong ? await bulkBytesMax((...words) => target.call(...words)) : value.length;
+  const { payload, chunks } = divided(name, value, bytesMax);
+  const options = ['ABSTTL', ...(replaces ? ['REPLACE'] : [])];
+  await target.request('RESTORE', name, `${expiryMs}`, payload, ...options).catch((error: MigrationError) => {
+    throw new MigrationError(explainRefusal(error.message, payload), error.isFatal);
+  });
+  try {
+    for (const command of chunks) await target.request(...command);
+  } catch (error) {
+    // A partly written value would give wrong answers.
+    await target.call('DEL', name);
+    throw error;
+  }
   for (const command of expiryCommands(name, expiringFields)) await target.request(...command);
 }
 

@@ -8,6 +8,7 @@ import { dataDirOf } from '../../config/storage.js';
 import type { FileContent } from '../../migration/import-export/export-keys.js';
 import { describeKey } from '../../migration/to-redis/copy-state.js';
 import { LOGGED_KEYS_MAX } from '../../migration/to-redis/limits.js';
+import { moduleNeed } from '../../migration/to-redis/module-values.js';
 import { lossText } from '../../migration/to-redis/read-value.js';
 import { StreamedReply } from '../../migration/to-redis/streamed-reply.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
@@ -126,6 +127,9 @@ function sync({ server, connection, args, slot }: Call) {
         dataDirOf(server.config) ?? tmpdir(),
       );
       if (wantsFileOnly) reportInexact(server, connection.id, sent);
+      const needs = sent.moduleTypes.map(moduleNeed).join('; ');
+      if (needs !== '')
+        server.log.info({ client: connection.id, needs }, 'a server loads this dump file only with modules');
       return sent;
     };
     const source = new InProcessSource(server, connection);

@@ -11,7 +11,7 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { type Loss, RDB_VERSION } from '../../datatypes/rdb/rdb-codec.js';
+import { type Loss, type ModuleType, RDB_VERSION } from '../../datatypes/rdb/rdb-codec.js';
 import { type FileContent, KeyExport } from '../../migration/import-export/export-keys.js';
 import { unnamedFile } from '../../migration/import-export/unnamed-file.js';
 import { keyOf } from '../../migration/to-redis/copy-state.js';
@@ -26,6 +26,8 @@ export interface SentFile {
   readonly databases: ReadonlySet<number>;
   /** Data that the Redis 7.0 format cannot represent, indexed by `keyOf`. */
   readonly inexact: ReadonlyMap<string, readonly Loss[]>;
+  /** The types for which the reader needs a module. */
+  readonly moduleTypes: readonly ModuleType[];
 }
 
 export interface DumpOptions {
@@ -58,7 +60,7 @@ export async function sendDump(
     });
     keys.openSpool = () => unnamedFile(dir);
     await keys.run(() => undefined, content);
-    return { databases: keys.databases, inexact };
+    return { databases: keys.databases, inexact, moduleTypes: [...keys.ofModules.keys()] };
   };
   if (supportsEof) {
     const mark = randomBytes(MARK_BYTES).toString('hex');

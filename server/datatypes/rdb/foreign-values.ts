@@ -17,7 +17,8 @@ export function foreignType(form: ValueForm, bytes: Buffer, at: number): string 
   const known = moduleNamed(name)?.rdb.module;
   if (known === undefined) return withAdvice(`${name}, a module type`, name);
   if (known.versions.includes(version)) return undefined;
-  return `${name} in encoding ${version}, but ${known.plural} are supported only in encoding ${known.versions.join(' or ')}`;
+  const supported = known.versions.join(' and ');
+  return `${name}, in ${known.otherVersions ?? `encoding ${version}; only encoding ${supported} is supported`}`;
 }
 
 /**

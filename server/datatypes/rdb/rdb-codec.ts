@@ -42,6 +42,8 @@ export interface ModuleType {
   readonly name: string;
   /** The encodings that can be read. The first is written. */
   readonly versions: readonly number[];
+  /** Describes the other encodings, if there is more to say than their number. */
+  readonly otherVersions?: string;
   /** For reports: what the values are called, and the module that a server needs for them. */
   readonly plural: string;
   readonly module: string;

@@ -85,6 +85,8 @@ export class Replay {
   #hasFailed = false;
   /** The stream position at the last `settle`. */
   #settledAt: number;
+  /** Valkey's modules have commands of the same names, but other values. Undefined until such a command arrives. */
+  #isValkey: boolean | undefined;
 
   constructor(parts: ReplayDeps, { offset, db, maybeAppliedUntil }: ReplayStart) {
     this.#parts = parts;
@@ -195,6 +197,8 @@ export class Replay {
       this.#databases.add(db);
     }
     const { name, bytes } = command;
+    if (REPLAYED_OF_MODULES.has(name))
+      this.#isValkey ??= /^valkey_version:/m.test(await this.#parts.reader.info('server'));
     const words = wordsOf(command);
     const keys = await this.#parts.keys.of(name, words, db);
     const names = keys.flatMap((key) => (key.db === db ? [key.name] : []));
@@ -234,6 +238,7 @@ export class Replay {
   #mayRun({ name, keys }: PlannedCommand, end: number): boolean {
     const { target, shard } = this.#parts;
     if (end <= this.#ahead.unknownUntil || this.unknown.has(name) || !isReplayed(name)) return false;
+    if (this.#isValkey && REPLAYED_OF_MODULES.has(name)) return false;
     return keys.every((key) => {
       if (this.#stale.has(key) || this.#ahead.includes(key, end)) return false;
       if (target.refused.has(key) || target.own?.has(key) || shard?.owns(key) === false) return false;

@@ -10,7 +10,9 @@ import { nameOf, nodesIn, type SlotMap, slotMapIn } from './cluster-nodes.js';
 import { Connections } from './connections.js';
 import { accepted, FatalCopyError, Refused } from './errors.js';
 import type { Timeouts } from './limits.js';
+import { divided, explainRefusal } from './module-values.js';
 import { lossText, type SentValue, writingCommands } from './read-value.js';
+import { bulkBytesMax } from './size-limit.js';
 import { scan } from './source.js';
 import { assertMaster, TargetWatch } from './target-watch.js';
 
@@ -21,7 +23,6 @@ const FATAL = /^(?:OOM |MISCONF |NOAUTH |NOPERM .*command)/;
 /** Errors that mean the server is no longer a working master. */
 const DEMOTED = /^(?:READONLY|MASTERDOWN|CLUSTERDOWN) /;
 const NO_SUCH_DATABASE = /DB index is out of range|SELECT is not allowed/;
-const BULK_BYTES_DEFAULT = 512 * 1024 * 1024;
 /** Client name prefix shared by all connections of this process. */
 const CLIENT_PREFIX = `cartwheel-follow-${randomUUID()}-`;
 
@@ -37,7 +38,7 @@ export class RedisTarget {
   #nodes: readonly NodeAddress[] = [];
   #hasFieldTtls = false;
   #rdbVersion: number = RDB_VERSION.redis70;
-  #valueBytesMax = BULK_BYTES_DEFAULT;
+  #valueBytesMax = Number.POSITIVE_INFINITY;
 
   private constructor(address: NodeAddress, timeouts: Timeouts) {
     this.#address = address;
@@ -109,11 +110,21 @@ export class RedisTarget {
   }
 
   async write(db: number, name: Buffer, sent: SentValue): Promise<string | undefined> {
+    const { payload, chunks } = divided(name, sent.payload, this.#valueBytesMax);
     // Sending an oversized value would make the server close the connection.
-    if (sent.payload.length > this.#valueBytesMax) {
+    if (payload.length > this.#valueBytesMax) {
       throw new Refused(`it has ${sent.payload.length} bytes, and the target accepts at most ${this.#valueBytesMax}`);
     }
-    for (const command of writingCommands(name, sent, this.#hasFieldTtls)) await this.#call(db, name, command);
+    try {
+      for (const command of writingCommands(name, { ...sent, payload }, this.#hasFieldTtls))
+        await this.#call(db, name, command);
+      for (const command of chunks) await this.#call(db, name, command);
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error;
+      // A partly written value would give wrong answers.
+      if (payload !== sent.payload) await this.remove(db, name);
+      throw new Refused(explainRefusal(error.message, payload));
+    }
     return lossText(sent.losses.filter((loss) => loss !== 'field-ttls' || !this.#hasFieldTtls));
   }
 
@@ -146,7 +157,8 @@ export class RedisTarget {
     const known = await this.#onMasters(async (master, address) => {
       assertMaster(nameOf(address), String(accepted(await master.call('INFO', 'replication'))));
       await this.#killEarlierConnections(master);
-      await this.#readSizeLimits(master);
+      const bytesMax = await bulkBytesMax((...words) => master.call(...words));
+      this.#valueBytesMax = Math.min(this.#valueBytesMax, bytesMax);
       return featuresOf(master);
     });
     this.#hasFieldTtls = known.every(({ hasFieldTtls }) => hasFieldTtls);
@@ -162,18 +174,6 @@ export class RedisTarget {
     for (const [, id = '', name = ''] of clients.matchAll(/^id=(\d+) .*? name=(\S+)/gm)) {
       if (name.startsWith(CLIENT_PREFIX) && name !== this.#clientName) await master.call('CLIENT', 'KILL', 'ID', id);
     }
-  }
-
-  /** Hosted servers may refuse `CONFIG`. The default applies then. */
-  async #readSizeLimits(master: NodeClient): Promise<void> {
-    const options = ['proto-max-bulk-len', 'client-query-buffer-limit'];
-    const replies = await Promise.all(options.map((option) => master.call('CONFIG', 'GET', option)));
-    const limits = replies.flatMap((reply) =>
-      Array.isArray(reply) && reply.length === 2 ? Number(`${reply[1]}`) : [],
-    );
-    if (limits.length === 0) return;
-    const others = this.#valueBytesMax === BULK_BYTES_DEFAULT ? [] : [this.#valueBytesMax];
-    this.#valueBytesMax = Math.min(...limits, ...others);
   }
 
   /** Sends a command to the key's master, following `MOVED` and `ASK` redirects. */

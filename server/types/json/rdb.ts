@@ -28,6 +28,7 @@ export const jsonRdb: RdbCodec = {
   ...moduleCodec({
     name: JSON_TYPE,
     versions: [TEXT, CBOR],
+    otherVersions: 'an encoding that only RedisJSON before 2.0 or after 8.8 writes',
     plural: 'JSON documents',
     module: 'a JSON module',
     read: (parts) => [newElement(JSON_ROOT, readDocument(parts))],

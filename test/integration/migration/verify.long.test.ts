@@ -34,6 +34,6 @@ test.serial(`an exact copy of random Redis 8 data has no differences (seed ${SEE
 test.serial('a value of a module is listed', async (t) => {
   await send(redis.port, 'VADD vectors VALUES 2 1 0 a');
   t.deepEqual((await runVerify(redis.port, node.port)).findings, [
-    'different: db 0 "vectors": missing in the cluster; the module type vectorset cannot be compared',
+    'different: db 0 "vectors": missing in the cluster; the module type vectorset cannot be compared: vector sets are not supported, so keep them in a vector database',
   ]);
 });

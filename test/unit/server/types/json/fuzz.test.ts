@@ -102,7 +102,7 @@ test('a damaged payload is refused, or gives valid JSON', (t) => {
     const result = restoredText(
       isInside ? moduleValue(encoding, damaged(content, edits)) : damaged(moduleValue(encoding, content), edits),
     );
-    if (result.startsWith('error')) t.regex(result, /: (data|module|too long)$/);
+    if (result.startsWith('error')) t.regex(result, /: (data|unsupported: .*|too long)$/);
     else t.is(`${printJson(parseJson(Buffer.from(result)))}`, result);
   });
   fc.assert(property, RUNS);
