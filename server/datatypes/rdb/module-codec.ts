@@ -1,11 +1,13 @@
 /** Makes the RDB codec of a module type from functions that read and write its parts. */
 
+import { byName } from '../../../cluster/collections/element-runs.js';
 import type { Work } from '../../../cluster/collections/key-command.js';
 import type { Element } from '../../../cluster/versioning/collection.js';
 import { ITEMS_PER_STEP } from '../work.js';
+import { encodedPayload } from './encoded-payload.js';
 import { chunkCommands, zeroedPayload } from './module-chunks.js';
 import { ModuleReader, ModuleWriter, skipModule } from './module-parts.js';
-import { type DecodedValue, type ModuleType, RDB_VERSION, type RdbCodec } from './rdb-codec.js';
+import { type DecodedValue, type ModuleType, RDB_VERSION, type RdbCodec, type RdbEncoder } from './rdb-codec.js';
 import { RdbReader } from './rdb-reader.js';
 
 /** Decoded elements are kept up to this size, because finding them again in a sparse value could take long. */
@@ -30,30 +32,17 @@ export interface ModuleFormat extends ModuleType {
 }
 
 export function moduleCodec(format: ModuleFormat): RdbCodec {
-  const { name, versions, loadChunk } = format;
+  const { loadChunk } = format;
   return {
     module: format,
     reads: () => false,
     skip: skipModule,
     decode: (reader) => decode(format, reader),
-    encoder() {
-      const parts = format.encoder();
-      return {
-        survey: (element) => parts.survey(element),
-        begin(to) {
-          const writer = new ModuleWriter(to);
-          writer.begin({ name, version: versions[0] });
-          parts.begin(writer);
-          return [];
-        },
-        write: (to, element) => parts.write(new ModuleWriter(to), element),
-        end(to) {
-          const writer = new ModuleWriter(to);
-          parts.end(writer);
-          writer.end();
-          return RDB_VERSION.redis70;
-        },
-      };
+    encoder: () => encoderOf(format),
+    payload({ loaded, each }) {
+      // A small value is stored in the order of its writes.
+      const sorted = loaded === undefined ? [...each()].sort(byName) : undefined;
+      return encodedPayload(encoderOf(format), () => sorted ?? each());
     },
     ...(loadChunk && {
       steps: {
@@ -64,6 +53,26 @@ export function moduleCodec(format: ModuleFormat): RdbCodec {
         },
       },
     }),
+  };
+}
+
+function encoderOf(format: ModuleFormat): RdbEncoder {
+  const parts = format.encoder();
+  return {
+    survey: (element) => parts.survey(element),
+    begin(to) {
+      const writer = new ModuleWriter(to);
+      writer.begin({ name: format.name, version: format.versions[0] });
+      parts.begin(writer);
+      return [];
+    },
+    write: (to, element) => parts.write(new ModuleWriter(to), element),
+    end(to) {
+      const writer = new ModuleWriter(to);
+      parts.end(writer);
+      writer.end();
+      return RDB_VERSION.redis70;
+    },
   };
 }
 

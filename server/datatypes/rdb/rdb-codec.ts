@@ -31,7 +31,7 @@ export interface RdbCodec {
   encoder(version: number, nowMs: number): RdbEncoder;
   /** Set if `DUMP … CURSOR` returns even a large value in one piece. */
   readonly isDumpedWhole?: true;
-  /** Replaces the two passes of `encoder` for a value that is in memory. */
+  /** Builds the payload of a value that is in memory. By default, `encoder` sees its elements twice. */
   payload?(source: DumpSource, version: number, nowMs: number): Work<VersionedPayload>;
   /** Without it, an import writes even a large value with one `RESTORE`. */
   readonly steps?: ImportSteps;

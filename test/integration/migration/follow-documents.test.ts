@@ -7,7 +7,7 @@ import { byMode, SEED } from '../../run-mode.js';
 import { cartwheel, FAR_MS } from '../../unit/server/migration/import-export/fixture.js';
 import { READY_MS, TestCluster } from '../processes.js';
 import { connectEmptied, FollowRun, untilInfo } from './follow-fixtures.js';
-import { JsonMaster } from './json-master.js';
+import { ModuleMaster } from './module-master.js';
 
 /** The source deletes the items that equal 1. Cartwheel would delete the others. */
 const FILTER = '$[?(@!=1)]';
@@ -129,15 +129,15 @@ test.serial('verify finds a rounded float, a lost item and a lost document', asy
   t.regex(text, /"gone": /);
 });
 
-async function setUp(t: ExecutionContext): Promise<{ readonly source: JsonMaster; readonly ours: Redis }> {
-  return { source: await JsonMaster.start(t), ours: await connectEmptied(t, port) };
+async function setUp(t: ExecutionContext): Promise<{ readonly source: ModuleMaster; readonly ours: Redis }> {
+  return { source: await ModuleMaster.start(t), ours: await connectEmptied(t, port) };
 }
 
-function untilApplied({ offset }: JsonMaster, ours: Redis): Promise<void> {
+function untilApplied({ offset }: ModuleMaster, ours: Redis): Promise<void> {
   return untilInfo(ours, new RegExp(`slave_repl_offset:${offset}\\b`));
 }
 
-async function assertEqual(t: ExecutionContext, source: JsonMaster, context = ''): Promise<void> {
+async function assertEqual(t: ExecutionContext, source: ModuleMaster, context = ''): Promise<void> {
   const { code, text } = await cartwheel('verify', source.storeUrl, '-p', port);
   t.is(code, 0, text + context);
 }

@@ -1,5 +1,5 @@
 /**
- * A mock Redis master with JSON, which stores its keys in an in-memory node. It has a planted difference in path
+ * A mock Redis master with modules, which stores its keys in an in-memory node. It has a planted difference in path
  * evaluation: it reads `!=` as `==`. Like Redis, it propagates its commands verbatim.
  */
 import { once } from 'node:events';
@@ -20,10 +20,12 @@ interface Connection {
   db: string;
 }
 
-export class JsonMaster {
+export class ModuleMaster {
   /** The keys that were read with `DUMP`. */
   readonly dumped: string[] = [];
   deniesDump = false;
+  /** Further lines of `INFO`. */
+  extraInfo = '';
   /** Replicas receive the stream up to this offset. */
   #sentMax = Number.POSITIVE_INFINITY;
   /** The whole replication stream, as latin1. */
@@ -44,10 +46,10 @@ export class JsonMaster {
     this.#store = store;
   }
 
-  static async start(t: ExecutionContext): Promise<JsonMaster> {
+  static async start(t: ExecutionContext): Promise<ModuleMaster> {
     const node = await LiveServer.start({ valueMaxLen: 4 * 1024 * 1024 });
     const store = await NodeClient.open({ host: '127.0.0.1', port: node.port, credentials: undefined, tls: undefined });
-    const master = new JsonMaster(store, `redis://127.0.0.1:${node.port}`);
+    const master = new ModuleMaster(store, `redis://127.0.0.1:${node.port}`);
     await once(master.#server.listen(0, '127.0.0.1'), 'listening');
     t.teardown(async () => {
       master.#server.close();
@@ -153,7 +155,9 @@ export class JsonMaster {
   async #run(db: string, words: readonly Buffer[]): Promise<NodeReply> {
     const name = `${words[0]}`;
     if (name === 'INFO')
-      return Buffer.from(`role:master\r\nmaster_replid:${ID}\r\nmaster_repl_offset:${this.offset}\r\n`);
+      return Buffer.from(
+        `role:master\r\nmaster_replid:${ID}\r\nmaster_repl_offset:${this.offset}\r\n${this.extraInfo}`,
+      );
     if (name === 'DUMP') this.dumped.push(`${words[1]}`);
     return (await Promise.all([this.#store.call('SELECT', db), this.#store.call(...words)]))[1];
   }
