@@ -1,4 +1,4 @@
-/** `npm run check`: runs the static checks for types, lint and format, and dead code. */
+/** `npm run check`: runs the static checks for types, lint and format, dead code, and data types in shared code. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -6,13 +6,14 @@ import { PAGE } from './assets.mjs';
 import { ensureInstalled } from './packages.mjs';
 import { ROOT } from './project.mjs';
 
-const TYPES = { name: 'types', tool: 'typescript/bin/tsc', args: ['--noEmit', '--incremental', 'false'] };
+const TYPES = { name: 'types', tool: 'node_modules/typescript/bin/tsc', args: ['--noEmit', '--incremental', 'false'] };
 
 /** The checks that a build does not make. */
 export const CHECKS_AFTER_BUILD = [
-  { name: 'types of the console', tool: 'typescript/bin/tsc', args: ['--project', PAGE] },
-  { name: 'lint and format', tool: '@biomejs/biome/bin/biome', args: ['check', '--error-on-warnings'] },
-  { name: 'dead code', tool: 'knip/bin/knip.js', args: [] },
+  { name: 'types of the console', tool: 'node_modules/typescript/bin/tsc', args: ['--project', PAGE] },
+  { name: 'lint and format', tool: 'node_modules/@biomejs/biome/bin/biome', args: ['check', '--error-on-warnings'] },
+  { name: 'dead code', tool: 'node_modules/knip/bin/knip.js', args: [] },
+  { name: 'data types in shared code', tool: 'scripts/setup/type-names.mjs', args: [] },
 ];
 
 /** Runs the checks concurrently, because some use only one core. Returns the names of the failed checks. */
@@ -26,7 +27,7 @@ export async function runChecks(checks) {
 function passes({ tool, args }) {
   const options = { cwd: ROOT, maxBuffer: Number.POSITIVE_INFINITY };
   return new Promise((resolve) => {
-    execFile(process.execPath, [join(ROOT, 'node_modules', tool), ...args], options, (error, output, errorOutput) => {
+    execFile(process.execPath, [join(ROOT, tool), ...args], options, (error, output, errorOutput) => {
       process.stdout.write(output);
       process.stderr.write(errorOutput);
       resolve(error === null);

@@ -4,12 +4,12 @@ import type { Work } from '../../../../cluster/collections/key-command.js';
 import { keyword, parseInt64 } from '../../../commands/arguments/words.js';
 import { type CommandRow, runSubcommand } from '../../../commands/command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../../commands/command-error.js';
+import { keyedSubcommand } from '../../../commands/keyed-subcommand.js';
 import { HELP_ROW, subcommandError } from '../../../commands/subcommand-help.js';
 import { namedFunction } from '../../../datatypes/key-function.js';
 import type { KeyCall, KeyFunction } from '../../../datatypes/key-type.js';
 import { HIGHEST_ID, INVALID_ID, LOWEST_ID, parseId } from '../id.js';
 import { STREAM, type Stream } from '../stream.js';
-import { keyedSubcommand } from './keyed-subcommand.js';
 
 const NO_KEY =
   'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.';

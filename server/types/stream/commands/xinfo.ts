@@ -3,6 +3,7 @@
 import { keyword, parseInt64 } from '../../../commands/arguments/words.js';
 import { type CommandRow, runSubcommand } from '../../../commands/command.js';
 import { NOT_AN_INTEGER } from '../../../commands/command-error.js';
+import { keyedSubcommand } from '../../../commands/keyed-subcommand.js';
 import { binary, type Fields, type Reply, writeReply } from '../../../commands/reply.js';
 import { HELP_ROW, subcommandError } from '../../../commands/subcommand-help.js';
 import { namedFunction } from '../../../datatypes/key-function.js';
@@ -14,7 +15,6 @@ import { lagOf } from '../lag.js';
 import { type Consumer, deliveries, type Pending } from '../pending-entry.js';
 import { STREAM, type Stream } from '../stream.js';
 import { firstOf, writeEntries, writeEntry } from './entry-replies.js';
-import { keyedSubcommand } from './keyed-subcommand.js';
 
 /** Default `COUNT` of `XINFO STREAM FULL`. */
 const COUNT = 10;

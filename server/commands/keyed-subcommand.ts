@@ -1,10 +1,10 @@
-import { keyAt } from '../../../commands/arguments/key-argument.js';
-import type { Handler } from '../../../commands/command.js';
-import { fail } from '../../../commands/command-error.js';
-import { callFunction, type FunctionCall, readOptionsFor } from '../../../commands/function-call.js';
-import { runDirectly } from '../../../commands/program.js';
-import { encoded } from '../../../commands/reply.js';
-import type { NamedFunction } from '../../../datatypes/key-function.js';
+import type { NamedFunction } from '../datatypes/key-function.js';
+import { keyAt } from './arguments/key-argument.js';
+import type { Handler } from './command.js';
+import { fail } from './command-error.js';
+import { callFunction, type FunctionCall, readOptionsFor } from './function-call.js';
+import { runDirectly } from './program.js';
+import { encoded } from './reply.js';
 
 /**
  * Builds the handler of `COMMAND subcommand key …`. `called` receives the key first and then the subcommand name.
