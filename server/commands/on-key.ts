@@ -100,7 +100,7 @@ function readHandler(called: NamedFunction, isShared: boolean): Handler {
     const address = job.addressOf(args[1]);
     const { keys } = job;
     const request = new KeyRequest(called, args, slot.resp);
-    if (keys.isOpen(address) || server.longValues.isReadAtLeader(call.connection.clusterSession, job, address)) {
+    if (keys.isOpen(address) || server.longValues.isReadAtLeader(call.connection.clusterSession, job, address, true)) {
       server.statistics.countLookup(true);
       runAtLeader(server, slot, keys, address, request, { isContinuation: false, isShared });
       return;
@@ -110,8 +110,11 @@ function readHandler(called: NamedFunction, isShared: boolean): Handler {
       const held = keyStateOf(server.node, address, object ?? null, job.nowMs());
       server.statistics.countLookup(held.newest !== undefined);
       const response = runOnObject(server, address, object, held, called, request);
-      if (response === undefined)
+      if (response === undefined) {
+        // Only a plain read can report a missing key for its event.
+        if (!server.events.isOn) server.longValues.noteCollection(address);
         return runAtLeader(server, slot, keys, address, request, { isContinuation: true, isShared });
+      }
       server.longValues.noteRead(address, object, response.length);
       reply(server, slot, undefined, response);
     });
