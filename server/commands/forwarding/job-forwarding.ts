@@ -97,6 +97,6 @@ export function isPortable(command: Command, args: readonly Buffer[]): boolean {
 
 /** Whether the command may visit all of a large collection. It runs in time slices only if it is a job of its own. */
 export function mayTakeLong({ command }: { readonly command: Command }): boolean {
-  const { flags, group } = command.row;
-  return !flags.includes('fast') && !ONE_ROW_GROUPS.includes(group) && !isScript(command);
+  const { flags, group, isBounded } = command.row;
+  return !flags.includes('fast') && isBounded !== true && !ONE_ROW_GROUPS.includes(group) && !isScript(command);
 }

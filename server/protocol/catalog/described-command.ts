@@ -90,6 +90,8 @@ export interface DescribedCommand<Run = unknown> {
    * never holds back the connection's later requests.
    */
   readonly isSimple?: (args: readonly Buffer[]) => boolean;
+  /** Set if its cost does not depend on the size of its key, although Redis does not flag it as `fast`. */
+  readonly isBounded?: true;
   /** Absent if the command takes no keys. */
   readonly keys?: KeySpec;
   /** The positions of arguments that must never be shown, such as passwords. */

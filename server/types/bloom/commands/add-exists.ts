@@ -58,7 +58,15 @@ function* insert(
 
 function addRow(name: string, isList: boolean, summary: string): CommandRow {
   return onKey(BLOOM, {
-    ...described({ name, summary, ...formOf(isList), isWrite: true, isFast: false, onlyAdds: () => true }),
+    ...described({
+      name,
+      summary,
+      ...formOf(isList),
+      isWrite: true,
+      isFast: false,
+      isBounded: true,
+      onlyAdds: () => true,
+    }),
     run: (elements, call) => insert(elements, WITH_DEFAULTS, call, isList),
   });
 }
@@ -67,7 +75,7 @@ function existsRow(name: string, isList: boolean, summary: string): CommandRow {
   const writeAbsent = (args: readonly Buffer[], out: ReplyBuffer): undefined =>
     writeAnswers(out, Array(args.length - 2).fill(false), isList);
   return onKey(BLOOM, {
-    ...described({ name, summary, ...formOf(isList), isWrite: false, isFast: !isList, wrongType: writeAbsent }),
+    ...described({ name, summary, ...formOf(isList), isWrite: false, isFast: true, wrongType: writeAbsent }),
     *run(elements, { args, out }) {
       const filter = Filter.open(elements);
       if (filter === undefined) return writeAbsent(args, out);
@@ -118,6 +126,7 @@ export const itemCommands: readonly CommandRow[] = [
         'capacity:integer=CAPACITY? error:double=ERROR? expansion:integer=EXPANSION? nocreate:pure-token=NOCREATE? nonscaling:pure-token=NONSCALING? items:pure-token=ITEMS item:string*',
       isWrite: true,
       isFast: false,
+      isBounded: true,
       onlyAdds: mayCreate,
     }),
     parse: parseInsert,

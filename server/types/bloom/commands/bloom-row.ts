@@ -6,7 +6,9 @@ import { argumentsOf } from '../../../protocol/catalog/redis-commands.js';
 
 export const NOT_FOUND = 'ERR not found';
 
-interface Description extends Pick<CommandRow, 'name' | 'summary'>, Pick<KeyFunction, 'onlyAdds' | 'wrongType'> {
+interface Description
+  extends Pick<CommandRow, 'name' | 'summary' | 'isBounded'>,
+    Pick<KeyFunction, 'onlyAdds' | 'wrongType'> {
   readonly arity: number;
   readonly complexity: string;
   readonly isWrite: boolean;

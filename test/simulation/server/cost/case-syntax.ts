@@ -47,7 +47,12 @@ export const FILLS: Readonly<Record<string, Fill>> = {
   pending: { create: `${STREAM}; XREADGROUP GROUP g c STREAMS $key >`, write: 'XADD $key * f v' },
   array: { create: 'ARMSET $key (# v); ARLEN $key', write: 'ARSET $key # w' },
   cms: { create: 'CMS.INITBYDIM $key 100000 2; CMS.INCRBY $key (e# 1); CMS.INFO $key', write: 'CMS.INCRBY $key n# 1' },
-  bloom: { create: 'BF.INSERT $key CAPACITY 9000000 ITEMS (e#); BF.CARD $key', write: 'BF.ADD $key n#' },
+  bloom: {
+    create: 'BF.INSERT $key CAPACITY 5000 ITEMS (e#)',
+    createScaled: 'BF.INSERT $key CAPACITY $n000 ITEMS (e#); BF.CARD $key',
+    write: 'BF.ADD $key n#',
+  },
+  largebloom: { create: 'BF.INSERT $key CAPACITY 9000000 ITEMS a b c (e#); BF.CARD $key', write: 'BF.ADD $key n#' },
   json: { create: `${DOCUMENT}; JSON.ARRAPPEND $key $.rest (#); JSON.TYPE $key`, write: 'JSON.SET $key $.n 1' },
 };
 

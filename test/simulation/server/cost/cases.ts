@@ -106,7 +106,7 @@ const COUNT_MIN = cases(`CMS.INITBYDIM $new 100000 5 | CMS.INITBYPROB $new 0.000
 const FILTERS =
   cases(`BF.RESERVE $new 0.01 9000000 | BF.ADD $bloom n# | BF.MADD $bloom (n#) | BF.INSERT $bloom ITEMS (n#)
   BF.EXISTS $bloom e# | BF.MEXISTS $bloom (e#) | BF.INFO $bloom | BF.CARD $bloom | BF.SCANDUMP $bloom 0
-  BF.LOADCHUNK $bloom 1#0 v`);
+  BF.LOADCHUNK $bloom 1#0 v | BF.EXISTS $largebloom e#`);
 
 const KEYS = cases(`DEL ($string) | UNLINK ($string) | EXISTS ($string) | EXISTS $hash | TOUCH ($string) | TYPE $hash
   RENAME $string $new | RENAME $hash $new | RENAMENX $string $new | COPY $string $new | MOVE $string 1 | DUMP $string
