@@ -72,7 +72,7 @@ async function prepareQueue(clients: readonly Redis[]): ReturnType<Load['prepare
   };
 }
 
-async function inLanes(
+export async function inLanes(
   clients: readonly Redis[],
   count: number,
   send: (client: Redis, at: number) => Promise<unknown>,

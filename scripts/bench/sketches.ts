@@ -1,0 +1,112 @@
+/** `npm run bench -- sketches`: the CPU time of an addition to Bloom filters and count-min sketches of two sizes. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import type { Redis } from 'ioredis';
+import { integer, text } from '../harness/flags.js';
+import { waitForIdle } from '../harness/processes/wait-for-idle.js';
+import { defineScript, progress, ScriptError } from '../harness/script.js';
+import { textTable } from '../harness/text-table.js';
+import { range } from './apps/programs/life.js';
+import { workingTree } from './apps/targets.js';
+import { inLanes, type Load } from './collections/loads.js';
+import { measureRounds, prepareSeries, type Series } from './collections/series.js';
+import { median } from './throughput/median.js';
+
+const KEY = 'key';
+const MB = 1_000_000;
+const ERROR_RATE = 0.01;
+/** At that error rate, in the first layer of a filter that can grow. */
+const BITS_PER_ITEM = 11.028;
+const CHUNK_BYTES = 1024 * 1024;
+const SKETCH_DEPTH = 5;
+const REQUESTS_PER_ROUND = 5_000;
+const LOOKUP_ITEMS = 100;
+/** Enough lookups to have read nearly every page. */
+const LOOKUPS_PER_MB = 10;
+const QUIET = { share: 0.05, msMax: 15_000 };
+const RATIO_MAX = 3;
+const [SMALL, LARGE] = ['BF.ADD, 1 MB', 'BF.ADD, 100 MB'];
+
+const LOADS: readonly (readonly [string, Load])[] = [
+  ['SADD', adding((item) => ['SADD', KEY, item])],
+  [SMALL, adding((item) => ['BF.ADD', KEY, item], filterOf(1))],
+  [LARGE, adding((item) => ['BF.ADD', KEY, item], filterOf(100))],
+  ['CMS.INCRBY, 2,000 × 5', adding((item) => ['CMS.INCRBY', KEY, item, 1], sketchOf(2_000))],
+  ['CMS.INCRBY, 200,000 × 5', adding((item) => ['CMS.INCRBY', KEY, item, 1], sketchOf(200_000))],
+];
+
+const FLAGS = {
+  nodes: integer('the size of each cluster', 1, 99).or(3),
+  rounds: integer('rounds after the warm-up, alternating between loads; medians are shown', 1, 99).or(5),
+  maxmemory: text('SIZE', "each node's maxmemory; the default holds the large filter").or('1gb'),
+};
+
+type Create = (client: Redis) => Promise<unknown>;
+
+function adding(commandFor: (item: string) => [string, ...(string | number)[]], create?: Create): Load {
+  return {
+    requestsPerRound: REQUESTS_PER_ROUND,
+    async prepare(clients) {
+      await create?.(clients[0]);
+      let sent = 0;
+      return (requests) =>
+        inLanes(clients, requests, (client) => {
+          const [name, ...args] = commandFor(`item:${sent++}`);
+          return client.call(name, args);
+        });
+    },
+  };
+}
+
+function filterOf(megabytes: number): Create {
+  return async (client) => {
+    const bytes = megabytes * MB;
+    await client.call('BF.RESERVE', KEY, ERROR_RATE, Math.ceil((8 * bytes) / BITS_PER_ITEM) + megabytes * 100);
+    for (let start = 0; start < bytes; start += CHUNK_BYTES) {
+      const length = Math.min(CHUNK_BYTES, bytes - start);
+      const mask = randomBytes(length);
+      const chunk = Buffer.from(randomBytes(length).map((byte, at) => byte & mask[at]));
+      await client.call('BF.LOADCHUNK', KEY, start + length + 1, chunk);
+    }
+    for (const lookup of range(megabytes * LOOKUPS_PER_MB))
+      await client.call('BF.MEXISTS', KEY, ...range(LOOKUP_ITEMS).map((at) => `other:${lookup}:${at}`));
+    const [size] = (await client.call('BF.INFO', KEY, 'SIZE')) as number[];
+    assert(Math.abs(size / bytes - 1) < 0.01, `the filter has ${size} bytes`);
+  };
+}
+
+function sketchOf(width: number): Create {
+  return (client) => client.call('CMS.INITBYDIM', KEY, width, SKETCH_DEPTH);
+}
+
+function report(all: readonly Series[]): void {
+  const cpuUsOf = (name: string): number => median(all.find(({ load }) => load === name)?.cpuUs ?? []);
+  const rows = all.map(({ load, cpuUs, bytes }) => [
+    load,
+    median(cpuUs).toFixed(0),
+    (median(cpuUs) / cpuUsOf('SADD')).toFixed(2),
+    median(bytes).toFixed(0),
+    cpuUs.map((us) => us.toFixed(0)).join(' '),
+  ]);
+  console.log(textTable(['per request', 'CPU µs of all nodes', '÷ SADD', 'loopback bytes', 'each round'], rows));
+  const ratio = cpuUsOf(LARGE) / cpuUsOf(SMALL);
+  const verdict = `The large filter takes ${ratio.toFixed(2)} times the CPU time of the small one (at most ${RATIO_MAX}).`;
+  if (ratio > RATIO_MAX) throw new ScriptError(verdict);
+  console.log(verdict);
+}
+
+export const script = defineScript(FLAGS, async ({ nodes, rounds, maxmemory }) => {
+  const all: Series[] = [];
+  for (const load of LOADS) {
+    progress(`preparing ${load[0]}`);
+    all.push(...(await prepareSeries(workingTree(['--maxmemory', maxmemory]), nodes, [load])));
+  }
+  await measureRounds(all, rounds, (pids) =>
+    waitForIdle(
+      pids.map((pid) => ({ pid })),
+      QUIET.share,
+      QUIET.msMax,
+    ),
+  );
+  report(all);
+});
