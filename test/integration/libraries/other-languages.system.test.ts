@@ -20,6 +20,7 @@ const LIBRARIES = [
   { language: PYTHON, program: 'python_lock.py' },
   { language: PYTHON, program: 'python_cluster.py' },
   { language: PYTHON, program: 'python_json.py' },
+  { language: PYTHON, program: 'python_sketches.py' },
   { language: PYTHON, program: 'python_celery.py' },
   { language: PYTHON, program: 'python_rq.py' },
   { language: RUBY, program: 'sidekiq.rb' },
@@ -29,7 +30,7 @@ function pathOf(program: string): string {
   return fileURLToPath(new URL(`../../../../test/integration/libraries/${program}`, import.meta.url));
 }
 
-for (const { language, program } of byMode(LIBRARIES.slice(0, 3), LIBRARIES)) {
+for (const { language, program } of byMode(LIBRARIES.slice(0, 4), LIBRARIES)) {
   test.serial(`${program} runs through two nodes`, async (t) => {
     const { code, errorOutput } = await runProgram(language, [pathOf(program), ...cluster.ports.slice(0, 2)]);
     t.is(code, 0, errorOutput);
