@@ -164,6 +164,7 @@ export const SHORT_FORMS = {
     'all sites delete the rows of an abandoned write *',
   ],
   'simulation/sites/upgrade': [],
+  'simulation/sketches/sketches': ['sketches have no false negative *'],
   'simulation/strict': ['strict keys behave as on one server, under all faults'],
   'simulation/strict-transition': ['keys become strict * if a node restarts during the transition'],
   'simulation/transaction-races': [],

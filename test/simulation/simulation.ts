@@ -74,7 +74,16 @@ export interface SimulationOptions {
   readonly tampering?: Tampering;
   readonly print?: (line: string) => void;
   /** Selects just one of the simulations that are run for a seed (`scripts/verify/simulate/one-seed.ts`). */
-  readonly only?: 'collections' | 'growth' | 'leads' | 'once' | 'order' | 'server' | 'strict' | 'transactions';
+  readonly only?:
+    | 'collections'
+    | 'growth'
+    | 'leads'
+    | 'once'
+    | 'order'
+    | 'server'
+    | 'sketches'
+    | 'strict'
+    | 'transactions';
   /** The only workload of the `order` simulation. Drawn from the seed if absent. */
   readonly orderWorkload?: string;
   /** What happens during the `order` simulation. Drawn from the seed if absent. */

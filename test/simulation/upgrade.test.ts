@@ -142,3 +142,12 @@ test.serial('transfers apply atomically and once while the last old node dies an
   t.deepEqual(await scenario.readEverywhere(from), Array(NODES).fill('-60'));
   t.deepEqual(await scenario.readEverywhere(to), Array(NODES).fill('60'));
 });
+
+test.serial('a node that cannot reach all others finalizes with the one that can', async (t) => {
+  const scenario = await previousCluster();
+  const [first, second, last] = scenario.machines;
+  for (const machine of [first, second]) await restart(scenario, machine, VERSION_MAX);
+  scenario.cut(second, last);
+  await restart(scenario, last, VERSION_MAX);
+  t.deepEqual(scenario.machines.map(finalizedAt), Array(NODES).fill(VERSION_MAX));
+});

@@ -17,14 +17,14 @@ export class WideArea {
   readonly #random: Prng;
   readonly #sites = new Map<string, Scenario>();
 
-  constructor(seed: number) {
+  constructor(seed: number, print?: (line: string) => void) {
     const scheduler = new Scheduler();
     this.#random = new Prng(seed);
     this.network = new Network(
       scheduler,
       this.#random.fork(),
       GENTLE.networkProfile,
-      new Trace(() => scheduler.nowUs, undefined),
+      new Trace(() => scheduler.nowUs, print),
     );
   }
 

@@ -13,6 +13,7 @@
  * npm run simulate -- --only once --seeds 10000  short runs that check exactly-once effects around faults
  * npm run simulate -- --only transactions        transactions under repeated faults; likewise `collections`
  * npm run simulate -- --only growth --seeds 100  collections grow on both sides of a network partition
+ * npm run simulate -- --only sketches            Bloom filters and count-min sketches merge
  * npm run simulate -- --only server --seeds 2000 RESP clients of the whole server, under one fault at a time
  * npm run simulate -- --only order --seeds 5000  a healthy cluster must behave as one Redis; --workload NAME
  *                                                and --during nothing|join|claim|fault narrow the runs

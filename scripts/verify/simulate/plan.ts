@@ -13,7 +13,17 @@ const NODES_MAX = 100;
 /** Larger clusters use the `LARGE` options: light load, no slowdowns, and occasional joins, leaves and crashes. */
 const SMALL_CLUSTER_NODES_MAX = 20;
 const LARGE_TIME_SCALE = 20;
-const SIMULATIONS = ['collections', 'growth', 'leads', 'once', 'order', 'server', 'strict', 'transactions'] as const;
+const SIMULATIONS = [
+  'collections',
+  'growth',
+  'leads',
+  'once',
+  'order',
+  'server',
+  'sketches',
+  'strict',
+  'transactions',
+] as const;
 const DURABILITIES = ['buffer', 'log', 'fsync-one', 'fsync'] as const;
 
 const LARGE: Partial<SimulationOptions> = {
