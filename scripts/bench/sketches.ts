@@ -70,7 +70,7 @@ function filterOf(megabytes: number): Create {
     }
     for (const lookup of range(megabytes * LOOKUPS_PER_MB))
       await client.call('BF.MEXISTS', KEY, ...range(LOOKUP_ITEMS).map((at) => `other:${lookup}:${at}`));
-    const [size] = (await client.call('BF.INFO', KEY, 'SIZE')) as number[];
+    const size = Number(((await client.call('BF.INFO', KEY, 'SIZE')) as unknown[]).at(-1));
     assert(Math.abs(size / bytes - 1) < 0.01, `the filter has ${size} bytes`);
   };
 }
