@@ -55,6 +55,7 @@ export const SHORT_FORMS = {
   'integration/longest-values': [],
   'integration/memory-storage': [],
   'integration/migration/follow-documents': [],
+  'integration/migration/sketches': ['a backup is restored *', 'RESTORE and import refuse *'],
   'integration/password-rotation': [],
   'integration/released': [],
   'integration/released-replies': ['a cluster of release 1.2.0 *'],

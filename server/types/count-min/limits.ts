@@ -1,7 +1,10 @@
 /** The limits of count-min sketches. */
 
-/** At four bytes each, the cells must fit in one `RESTORE` payload of 512 MiB, because no command loads a part. */
-export const CELLS_MAX = 100_000_000;
+/**
+ * At four bytes each, the cells must fit in one `RESTORE` under the default `client-query-buffer-limit`, because no
+ * command loads a part.
+ */
+export const CELLS_MAX = 16_000_000;
 /** Each increment writes one cell per row. The lowest probability of `CMS.INITBYPROB` gives 149 rows. */
 export const DEPTH_MAX = 1_024;
 /** The items of one command, multiplied by the depth. */

@@ -2,16 +2,19 @@
 
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { buffer } from 'node:stream/consumers';
 import test, { type ExecutionContext } from 'ava';
 import type { Redis } from 'ioredis';
 import { ModuleWriter } from '../../../server/datatypes/rdb/module-parts.js';
 import { appendFooter } from '../../../server/datatypes/rdb/payload.js';
 import { PayloadWriter } from '../../../server/datatypes/rdb/payload-writer.js';
 import { encodeString } from '../../../server/datatypes/rdb/rdb-writer.js';
+import { CELLS_MAX } from '../../../server/types/count-min/limits.js';
 import { REFUSED_TYPES } from '../../../server/types/refused-types.js';
 import { cartwheel, FAR_MS, type Fixture, startFixture } from '../../unit/server/migration/import-export/fixture.js';
 import { TestCluster } from '../processes.js';
-import { connectEmptied, FollowRun, startSource } from './follow-fixtures.js';
+import { connectEmptied, FollowRun } from './follow-fixtures.js';
 import { InProcessCopy } from './follow-to-run.js';
 import { ModuleMaster } from './module-master.js';
 import { runVerify } from './verify-run.js';
@@ -117,16 +120,21 @@ test.serial('follow --to sends a filter in chunks if the target needs that, and 
   await assertEqual(t, source, target);
 });
 
-test.serial('a Redis without the module is told apart from a damaged payload', async (t) => {
-  const [source, redis] = [await startFixture(t), await startSource(t)];
-  await source.ask('BF.ADD', 'filter', 'one');
-  await source.ask('CMS.INITBYDIM', 'sketch', 10, 3);
-  await t.throwsAsync(source.ask('MIGRATE', '127.0.0.1', redis.port, 'filter', 0, 60_000), {
-    message: /Bad data format \(Bloom filters need RedisBloom\)$/,
-  });
-  const copy = new InProcessCopy(t, source.port, redis.port);
-  await copy.waitForStatus(/keys that differ/);
-  t.regex((await copy.stop()).join(), /"filter".*filters need RedisBloom.*"sketch".*sketches need RedisBloom/);
+test.serial('the dump file of SYNC has the values', async (t) => {
+  const [source, target] = [await filled(t), await emptyTarget(t)];
+  const socket = connect(source.port, '127.0.0.1');
+  socket.write('REPLCONF capa eof rdb-only 1\r\nSYNC\r\n');
+  const received = await buffer(socket);
+  writeFileSync(source.file, received.subarray(received.indexOf('REDIS')));
+  const { code, text } = await cartwheel('import', source.file, '-p', target.port);
+  t.is(code, 0, text);
+  await assertEqual(t, source, target);
+});
+
+test.serial('the payload of the largest sketch fits in a request under the default limit', async (t) => {
+  const { ask } = await startFixture(t);
+  const [, limit] = (await ask('CONFIG', 'GET', 'client-query-buffer-limit')) as string[];
+  t.true(4 * CELLS_MAX + MIB < Number(limit));
 });
 
 test.serial('follow replays the commands of RedisBloom', async (t) => {

@@ -137,7 +137,7 @@ test.serial('invalid arguments and sizes get an error, and change nothing', asyn
   await expectErrors(t, client, {
     'CMS.INITBYDIM new 0 5': /^CMS: invalid width$/,
     'CMS.INITBYDIM new 5 x': /^CMS: invalid depth$/,
-    'CMS.INITBYDIM new 100000001 1': /^CMS: Insufficient memory .* at most 100000000$/,
+    'CMS.INITBYDIM new 16000001 1': /^CMS: Insufficient memory .* at most 16000000$/,
     'CMS.INITBYDIM new 1 1025': /^CMS: Insufficient memory .* at most 1024$/,
     'CMS.INITBYDIM new 100000000000000 100000000000000': /^CMS: invalid init arguments$/,
     'CMS.INITBYPROB new 1e-16 0.5': /^CMS: Insufficient memory/,
@@ -190,7 +190,7 @@ test.serial(
     for (const each of t.context.clients) await each.config('SET', 'notify-keyspace-events', 'KAnoc');
     await subscriber.psubscribe('__keyspace@0__:sum');
     const pairs = Array.from({ length: 400 }, (_, at) => [`item ${at}`, at]).flat();
-    for (const key of ['huge', 'sum']) await client.call('CMS.INITBYDIM', key, 20_000_000, 5);
+    for (const key of ['huge', 'sum']) await client.call('CMS.INITBYDIM', key, 3_200_000, 5);
     await client.call('CMS.INCRBY', 'huge', ...pairs);
     await client.pexpireat('sum', 4_102_444_800_000);
     // The destination is first small, and then large.
