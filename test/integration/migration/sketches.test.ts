@@ -122,6 +122,8 @@ test.serial('follow --to sends a filter in chunks if the target needs that, and 
 
 test.serial('the dump file of SYNC has the values', async (t) => {
   const [source, target] = [await filled(t), await emptyTarget(t)];
+  // This creates the directory in which `SYNC` spools large keys.
+  await source.ask('SAVE');
   const socket = connect(source.port, '127.0.0.1');
   socket.write('REPLCONF capa eof rdb-only 1\r\nSYNC\r\n');
   const received = await buffer(socket);
