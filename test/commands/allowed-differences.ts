@@ -115,7 +115,7 @@ export const allowedDifferences: readonly AllowedDifference[] = [
     normalize: (reply) =>
       reply
         .replace(/(\$2\r\nid\r\n):\d+/, '$1:number')
-        .replace(/(modules\r\n)\*1\r\n.*?args\r\n/s, '$1')
+        .replace(/(modules\r\n)\*\d\r\n.*args\r\n/s, '$1')
         .replace(/(version\r\n)\$\d+\r\n[\d.]+/, '$1version')
         .replace(/\$(?:10\r\nstandalone|7\r\ncluster)/, 'mode'),
   },
