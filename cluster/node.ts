@@ -321,6 +321,11 @@ export class ClusterNode {
     return this.#quorum.sizes.valueBytesMax;
   }
 
+  /** Whether every node of this site knows every collection type. */
+  get knowsAllTypes(): boolean {
+    return this.#quorum.types.areAllKnown;
+  }
+
   /** Asks the peers to tolerate a stall. */
   readonly expectWork: LongWorkListener = (ms, isDone) => this.#lifecycle.expectWork(ms, isDone);
 

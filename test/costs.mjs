@@ -297,7 +297,7 @@ const LONG_RUN_WEIGHTS = [
   [/^simulation\/merging\/bounds$/, 600],
   [/^integration\/(exactly-once|installed)\.long$/, 400],
   [/^integration\/(chaos|elastic|(experiments|rolling-upgrade|sites\/(large|upgrade))\.long)$/, 250],
-  [/^simulation\/(merging\/random|server\/(order\/)?run)$/, 250],
+  [/^simulation\/(merging\/random|sketches\/sketches|server\/(order\/)?run)$/, 250],
   [/^commands\/(random|large-key-cost|siblings\/siblings)$/, 250],
   [/mutations/, 100],
   [/^(commands|simulation\/sites)\/|\.(long|system)$/, 30],

@@ -36,9 +36,14 @@ export class TypeGate {
     return this.cluster.finalizedVersion;
   }
 
+  /** HOT PATH. Whether every node of this site knows every type. */
+  get areAllKnown(): boolean {
+    return this.version >= ALL_TYPES_VERSION;
+  }
+
   /** HOT PATH. Returns a failure if a node of this site may not know the type. No key has the type then. */
   clusterRefusal(type: CollectionType | undefined): Failure | undefined {
-    if (this.version >= ALL_TYPES_VERSION || type === undefined || this.version >= versionOf(type)) return undefined;
+    if (this.areAllKnown || type === undefined || this.version >= versionOf(type)) return undefined;
     return refused(type, 'all nodes are upgraded');
   }
 

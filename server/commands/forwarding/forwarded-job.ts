@@ -136,6 +136,8 @@ export class ForwardedJob implements ForwardableProgram {
     let sourceBytes = 0;
     for (const { command, args } of this.requests) {
       if (!isPortable(command, args)) return false;
+      // A leader of an earlier release would report the payload of a new type as damaged.
+      if (!server.node.knowsAllTypes && command.fullName.startsWith('restore')) return false;
       for (const { length } of args) this.#bytes += LENGTH_BYTES + length;
       if (!isScript(command) || command.fullName === 'eval' || command.fullName === 'eval_ro') continue;
       if (command.fullName.startsWith('fcall')) {

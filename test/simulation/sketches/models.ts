@@ -127,8 +127,11 @@ export class Sketch implements Model {
 
 const ITEMS_PER_WRITE = 40;
 const PROBES = Array.from({ length: 1_000 }, (_, at) => `absent${at}`);
-/** The filter promises 1%. This allows for the variance of small layers and few probes. */
-const FALSE_POSITIVES_MAX = 0.035 * PROBES.length;
+/**
+ * The filter promises 1%. This allows for the variance of small layers and few probes. In a cluster, the writes that
+ * are in flight when a network partition begins are not charged double, and can overfill such a layer.
+ */
+const FALSE_POSITIVES_MAX = { sites: 35, cluster: 60 };
 
 /** A filter with the default parameters that grows by several layers, and is never deleted. */
 export class GrowingFilter implements Model {
@@ -154,7 +157,7 @@ export class GrowingFilter implements Model {
     if (!isSynced) return;
     clients.send(side, ['bf.mexists', key, ...PROBES], (reply) => {
       const count = onesIn(reply);
-      if (count > FALSE_POSITIVES_MAX)
+      if (count > FALSE_POSITIVES_MAX[clients.timeline.linkMs === undefined ? 'cluster' : 'sites'])
         clients.violations.push(`error rate: ${key} has ${count} of ${PROBES.length} absent items at side ${side}`);
     });
     clients.send(side, ['bf.card', key], (reply) => {

@@ -72,6 +72,7 @@ const MUTATIONS: readonly (readonly [bug: string, expected: RegExp, plant: (t: E
   ['concurrent pages are not joined', /^false negative/, (t) => stubMethod(t, bloom, 'join', (newest) => newest)],
   ['an addition does not rewrite unchanged pages', /^false negative/, (t) => changeWriters(t, { mayConflict: false })],
   ['sites do not share the capacity of a layer', /^error rate/, (t) => changeWriters(t, { siteCount: 1 })],
+  ['a network partition is not charged double', /^error rate/, (t) => changeWriters(t, { isPartitioned: false })],
   ['the rows of cells keep no increments', /^lost count/, (t) => stubMethod(t, countMin, 'carriesEntries', false)],
 ];
 

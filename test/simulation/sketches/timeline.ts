@@ -17,7 +17,7 @@ export class Timeline {
   readonly #syncs: { readonly upToMs: number; readonly atMs: number }[] = [];
 
   /** `linkMs` is the shortest delay between the sides if they are sites, and undefined within a cluster. */
-  constructor(private readonly linkMs: number | undefined) {}
+  constructor(readonly linkMs: number | undefined) {}
 
   get acknowledged(): number {
     return this.#requests.filter(({ reply }) => reply !== undefined).length;

@@ -98,7 +98,7 @@ export async function oneCluster({ seed, smallElementsMax, print }: WorldOptions
   return {
     sides,
     linkMs: undefined,
-    detectionMs: 1_500,
+    detectionMs: 2_000,
     cut() {
       for (const one of sides[0].machines) for (const other of sides[1].machines) scenario.cut(one, other);
     },
