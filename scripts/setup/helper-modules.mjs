@@ -10,15 +10,11 @@ export const HELPER_DIR = join(DIST, 'helper');
 /** The compiler configuration for the declarations, and its output. */
 const TYPES = join(ROOT, 'scripts', 'setup', 'helper.tsconfig.json');
 const TYPES_DIR = join(DIST, 'declarations');
+const CLIENT_BUNDLER = join(ROOT, 'scripts', 'setup', 'client-bundle.mjs');
 const FORMATS = {
   mjs: { format: 'esm' },
   cjs: { format: 'cjs', define: { 'import.meta.url': '__filename' } },
 };
-/** As with ioredis, `require` returns the class, which has the other exports as properties. */
-const IOREDIS_FOOTER = `module.exports = Object.defineProperties(Redis, {
-  ...Object.getOwnPropertyDescriptors(module.exports),
-  default: { enumerable: true, value: Redis },
-});`;
 /** Only CommonJS can load ioredis synchronously and survive its absence. */
 const IOREDIS_MODULE = `import helper from './ioredis.cjs';
 export const { Redis, siblings, bufferSiblings } = helper;
@@ -37,7 +33,9 @@ export function writeHelper() {
   // `start` stays at the same depth as its source, because it finds the program from there.
   for (const extension of ['mjs', 'cjs']) bundle('embedded/start', `embedded/start.${extension}`, FORMATS[extension]);
   declare('embedded/start', 'embedded/start');
-  bundle('client/ioredis', 'ioredis.cjs', { ...FORMATS.cjs, footer: { js: IOREDIS_FOOTER } });
+  if (runHere(process.execPath, [CLIENT_BUNDLER, join(HELPER_DIR, 'ioredis.cjs')]) !== 0) {
+    throw new SetupError('The client could not be built, see above.');
+  }
   writeFileSync(join(HELPER_DIR, 'ioredis.mjs'), IOREDIS_MODULE);
   declare('client/ioredis/siblings', 'ioredis', IOREDIS_TYPES);
 }
