@@ -119,6 +119,8 @@ export interface DataType<T = unknown> {
   bytes?(value: T): number;
   /** The part of `bytes` that every load has. */
   fixedBytes?(value: T): number;
+  /** Whether to keep the value loaded once it is so large that commands would only load it by name. */
+  isWorthCaching?(value: T): boolean;
   /** Iterates over the elements in the type's natural order. */
   each?(value: T): Iterable<Element>;
   /** Adds elements from another key as new writes. */

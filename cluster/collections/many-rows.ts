@@ -123,7 +123,9 @@ export class ManyRows extends LiveValue {
 
   /** Whether the collection may stay in memory after its batch. */
   get isCacheable(): boolean {
-    return this.source.isLocal && !this.loader.isByName && this.estimatedSize === undefined;
+    const { loader, source, type, value } = this;
+    if (!source.isLocal || loader.isByName || this.estimatedSize !== undefined) return false;
+    return type.isWorthCaching?.(value) !== false || this.size < source.fullLoadBelow;
   }
 
   setGap(gap: Gap | undefined): void {

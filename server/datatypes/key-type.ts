@@ -57,6 +57,8 @@ export interface LoadedCollection {
   readonly bytes: number;
   /** See `DataType.fixedBytes`. */
   readonly fixedBytes?: number;
+  /** See `DataType.isWorthCaching`. */
+  readonly isWorthCaching?: boolean;
   /** Returns all elements in the type's natural order. */
   elements(): Elements;
   /** Iterates in the same order as `elements`. */
@@ -99,6 +101,7 @@ export function collectionType<T extends LoadedCollection>(
     size: ({ size }) => size,
     bytes: ({ bytes }) => bytes,
     fixedBytes: ({ fixedBytes = 0 }) => fixedBytes,
+    isWorthCaching: ({ isWorthCaching = true }) => isWorthCaching,
     each: (open) => open.each(),
     copy: (open, elements) => open.copy(elements),
     named: (open, elements) => open.namedForAppend?.(elements),

@@ -12,13 +12,14 @@ import type { Element } from '../../cluster/versioning/collection.js';
 import type { Elements } from '../../cluster/versioning/element-list.js';
 import type { LoadedCollection } from './key-type.js';
 
-/** More than a batch of ordinary commands loads, so that only whole collections pay for packing. */
-const UNPACKED_PAGES_MAX = 8_192;
+/** Packing slows every access, so pages that are loaded only for one batch are packed much later. */
+const UNPACKED_PAGES_MAX = { whole: 8_192, byName: 131_072 } as const;
+
+/** Packing saves little on larger pages, and the replica's cache serves them as quickly as a loaded collection. */
+const SMALL_PAGE_BYTES_MAX = 128;
 
 /** Names before `FIRST_PAGE_NAME` belong to the head. */
 export class Paged implements LoadedCollection {
-  /** Increases whenever the head changes, so that what was derived from it can be cached. */
-  headVersion = 0;
   /** The memory of the elements that are plain objects. */
   #unpackedBytes = 0;
   readonly #head = new Map<string, Element>();
@@ -40,6 +41,14 @@ export class Paged implements LoadedCollection {
 
   get size(): number {
     return this.#head.size + this.#pages.size + this.#unloadedCount;
+  }
+
+  get isWorthCaching(): boolean {
+    return !(this.#pages instanceof Map) || this.#hasSmallPages;
+  }
+
+  get #hasSmallPages(): boolean {
+    return this.#unpackedBytes <= (this.#head.size + this.#pages.size) * (LOADED_ELEMENT_BYTES + SMALL_PAGE_BYTES_MAX);
   }
 
   /** In no particular order. */
@@ -69,11 +78,6 @@ export class Paged implements LoadedCollection {
   /** Stores `value`, the result of adding `by` to the element. */
   increase(name: string, value: Buffer, by: string): void {
     this.#set(name, this.log.incremented(name, value, this.get(name), by));
-  }
-
-  /** Writes an element as it is, so that it survives a concurrent removal. */
-  rewrite(element: Element): void {
-    this.#set(element.name, this.log.reassigned(element));
   }
 
   delete(name: string): void {
@@ -108,12 +112,12 @@ export class Paged implements LoadedCollection {
 
   #set(name: string, element: Element | undefined): void {
     const part = name < FIRST_PAGE_NAME ? this.#head : this.#pages;
-    if (part === this.#head) this.headVersion++;
     if (part instanceof Map) this.#unpackedBytes += bytesOf(element) - bytesOf(part.get(name));
     if (element === undefined) part.delete(name);
     else if (part instanceof Map) part.set(name, element);
     else part.put(element);
-    if (this.#pages instanceof Map && this.#pages.size > UNPACKED_PAGES_MAX) this.#pack(this.#pages);
+    const unpackedMax = this.#source === undefined ? UNPACKED_PAGES_MAX.whole : UNPACKED_PAGES_MAX.byName;
+    if (this.#pages instanceof Map && this.#pages.size > unpackedMax && this.#hasSmallPages) this.#pack(this.#pages);
   }
 
   #pack(pages: ReadonlyMap<string, Element>): void {

@@ -133,3 +133,21 @@ test.serial(
     });
   },
 );
+
+test.serial('a filter that grows large does not stay loaded, even if there is room', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const play = async (stage: Stage): Promise<void> => {
+    const client = await stage.connect();
+    await client.call('BF.RESERVE', 'seen', 0.01, 76_000_000);
+    for (let at = 0; at < 20; at++) await client.call('BF.ADD', 'seen', `n${at}`);
+    const { head } = Paged.prototype;
+    const values = new Set<Paged>();
+    stubMethod(t, Paged.prototype, 'head', function (this: Paged) {
+      values.add(this);
+      return head.call(this);
+    });
+    for (let at = 0; at < 3; at++) await client.call('BF.CARD', 'seen');
+    t.is(values.size, 3);
+  };
+  await onHealthyCluster(3, SEED, play, ROW, {}, { smallElementsMax: 4, partitionCount: 16 });
+});
