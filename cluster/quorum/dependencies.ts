@@ -22,7 +22,7 @@ import type { Horizon } from './horizon.js';
 import type { LeaseGrants } from './leases/lease-grants.js';
 import type { ReadLeases } from './leases/read-leases.js';
 import type { SiteView } from './site-view.js';
-import { type TypeGate } from './type-gate.js';
+import type { TypeGate } from './type-gate.js';
 import type { WritesInFlight } from './writes-in-flight.js';
 
 /** Records which nodes have missed writes of which keys, for hinted handoff. */

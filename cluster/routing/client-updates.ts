@@ -60,7 +60,10 @@ export class ClientUpdates {
     const refusal = Buffer.isBuffer(request)
       ? undefined
       : this.batcher.node.quorum.types.clusterRefusal(request.type?.name);
-    if (refusal !== undefined) return done(refusal, undefined);
+    if (refusal !== undefined) {
+      done(refusal, undefined);
+      return;
+    }
     const { order } = this;
     const isNext = read?.isContinuation === true;
     const isFree = !isNext && order.isUnused(address);

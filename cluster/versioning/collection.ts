@@ -22,7 +22,7 @@
 import { allocBytes, binaryText, copyBytes, partOf, textOf, writeText } from '../bytes/short-bytes.js';
 import { readU32, readU64, writeU32, writeU64 } from '../bytes/words.js';
 import { type CollectionType, rowOf, TYPE_ROWS } from '../types/table.js';
-import { type TypeRow } from '../types/type-row.js';
+import type { TypeRow } from '../types/type-row.js';
 import { ACTOR_BYTES, type ActorId, readActor, writeActor } from './actor.js';
 import { decodeSums, type Sums, sumsBytes, writeSums } from './format-10/sums.js';
 import type { Sibling } from './object.js';

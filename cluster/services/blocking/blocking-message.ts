@@ -22,7 +22,7 @@ import { FieldReader, FieldWriter, MalformedFields } from '../../bytes/byte-fiel
 import { type Address, DB_COUNT } from '../../ring/address.js';
 import type { Partitioner } from '../../ring/partitioner.js';
 import { TYPES } from '../../types/table.js';
-import { type CollectionType } from '../../versioning/collection.js';
+import type { CollectionType } from '../../versioning/collection.js';
 import type { Ahead, Outcome } from './wait-queue.js';
 
 const CODES = { enter: 1, leave: 2, call: 3, sets: 4, contested: 5 } as const;

@@ -2,7 +2,7 @@
 
 import { DECIMALS } from '../../types/arithmetic.js';
 import { rowOf } from '../../types/table.js';
-import { type ValueRules } from '../../types/type-row.js';
+import type { ValueRules } from '../../types/type-row.js';
 import type { CollectionType, Element } from '../collection.js';
 import { encodeSums } from '../format-10/sums.js';
 import { uniteSketches } from '../hyperloglog/sketch.js';

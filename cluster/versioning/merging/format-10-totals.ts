@@ -3,7 +3,7 @@
  * assignments combine as they did in format 10, so no increment is lost while writers change format. Pure.
  */
 import { decimalText } from '../../types/decimal.js';
-import { type CollectionType } from '../../types/table.js';
+import type { CollectionType } from '../../types/table.js';
 import { counterError, counterValue, decodeCounter, encodeCounter, mergeCounters } from '../format-10/counter.js';
 import { decodeSums, encodeSums, mergeSums, type Summed, withoutRemoved } from '../format-10/sums.js';
 import { newerDotFirst } from '../object.js';

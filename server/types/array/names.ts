@@ -8,7 +8,7 @@
  */
 
 import { ARRAY_CURSOR } from '../../../cluster/types/array.js';
-import { type Element } from '../../../cluster/versioning/collection.js';
+import type { Element } from '../../../cluster/versioning/collection.js';
 
 /** The highest valid index. 2^64 - 1 is reserved. */
 export const INDEX_MAX = 2n ** 64n - 2n;

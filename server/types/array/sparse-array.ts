@@ -3,7 +3,7 @@
 import type { Gap } from '../../../cluster/collections/data-type.js';
 import type { ElementChanges, RollbackLog } from '../../../cluster/collections/rollback-log.js';
 import { ARRAY_CURSOR } from '../../../cluster/types/array.js';
-import { type Element } from '../../../cluster/versioning/collection.js';
+import type { Element } from '../../../cluster/versioning/collection.js';
 import { collectionType, type LoadedCollection } from '../../datatypes/key-type.js';
 import { OrderedElements } from '../../datatypes/ordered-elements.js';
 import { indexBytes, indexOfName, isArrayElement, nameOfIndex } from './names.js';

@@ -21,7 +21,7 @@
 import { writeText } from '../../../cluster/bytes/short-bytes.js';
 import type { RollbackLog } from '../../../cluster/collections/rollback-log.js';
 import { STREAM_ENTRY } from '../../../cluster/types/stream.js';
-import { type Element } from '../../../cluster/versioning/collection.js';
+import type { Element } from '../../../cluster/versioning/collection.js';
 import { encodeFields } from './fields.js';
 
 export const PART = {

@@ -36,7 +36,10 @@ export class Filter implements Model {
     const { clients, key } = this;
     const { random } = clients;
     if (this.#removals.maybeSend(side)) return;
-    if (random.chance(0.1)) return this.#reserve(side, key);
+    if (random.chance(0.1)) {
+      this.#reserve(side, key);
+      return;
+    }
     // An item that is added again changes no bit, and must still survive a concurrent deletion.
     const item = (): string => `i${random.chance(0.4) ? random.below(this.#itemCount + 1) : this.#itemCount++}`;
     const items = Array.from({ length: random.pick([1, 1, 2, 5]) }, item);
