@@ -21,7 +21,7 @@ function moduleValue(type: string, ...parts: (number | string)[]): number[] {
 }
 
 const moduleData = (type: string, ...parts: (number | string)[]): number[] => [247, ...moduleValue(type, 1, ...parts)];
-const BLOOM_KEY = [7, ...text('seen'), ...moduleValue('MBbloom--', 1)];
+const CUCKOO_KEY = [7, ...text('seen'), ...moduleValue('MBbloomCF', 1)];
 
 function fileWith(entries: readonly number[]): Buffer {
   return Buffer.from([...Buffer.from('REDIS0012'), ...entries, 0, ...text('k'), ...text('v'), 255, ...Buffer.alloc(8)]);
@@ -59,7 +59,7 @@ test('import names the data of modules, and fails unless it is skipped', async (
     [moduleData('ft_index0', 3, 'books\0'), /left behind: search indexes of RediSearch: "books" and 2 more/],
     [moduleData('Vk-Search', 9, 1, 'section'), /left behind: search indexes of valkey-search/],
     [moduleData('scdtype00', 1, 'words'), /left behind: data of the module type scdtype00/],
-    [BLOOM_KEY, /"seen": its type is MBbloom--/],
+    [CUCKOO_KEY, /"seen": its type is MBbloomCF/],
   ] as const) {
     writeFileSync(file, fileWith(entry));
     for (const flags of [[], ['--skip-modules']]) {
@@ -74,7 +74,7 @@ test('import names the data of modules, and fails unless it is skipped', async (
 test('verify names search indexes and module values, even if the user may not list the indexes', async (t) => {
   const { port } = await startFixture(t);
   const INFO = bulk('db0:keys=1\r\nsearch_number_of_indexes:1\r\n');
-  const keys = { SCAN: `*2\r\n${bulk('0')}${bulks('seen')}`, TYPE: '+MBbloom--\r\n', PEXPIRETIME: ':-1\r\n' };
+  const keys = { SCAN: `*2\r\n${bulk('0')}${bulks('seen')}`, TYPE: '+MBbloomCF\r\n', PEXPIRETIME: ':-1\r\n' };
   for (const [list, says] of [
     [bulks('books'), /search index "books"/],
     ['-NOPERM no\r\n', /search indexes that FT._LIST did not name: 1/],
@@ -95,7 +95,7 @@ for (const flags of [[], ['--skip-modules']]) {
     const entries = [
       moduleData('ft_index0', 1, 'books\0'),
       moduleData('scdtype00', 1),
-      flags.length > 0 ? BLOOM_KEY : [],
+      flags.length > 0 ? CUCKOO_KEY : [],
     ];
     const snapshot = fileWith(entries.flat()).toString('latin1');
     const commands = [
