@@ -1,7 +1,7 @@
 /** Sends values of module types to a server that may lack the module, or accept only smaller payloads. */
 import { chunkCommands, zeroedPayload } from '../../datatypes/rdb/module-chunks.js';
 import { FOOTER_BYTES } from '../../datatypes/rdb/payload.js';
-import { type ModuleType, type Words } from '../../datatypes/rdb/rdb-codec.js';
+import type { ModuleType, Words } from '../../datatypes/rdb/rdb-codec.js';
 import { moduleOf } from '../../datatypes/rdb/value-types.js';
 
 const BAD_FORMAT = /Bad data format$/;

@@ -1,4 +1,4 @@
-import { type NodeReply } from '../../client/node-client.js';
+import type { NodeReply } from '../../client/node-client.js';
 
 const BULK_BYTES_DEFAULT = 512 * 1024 * 1024;
 /** A server cannot set its limits lower. */
