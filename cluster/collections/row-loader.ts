@@ -30,7 +30,7 @@ export class RowLoader implements PageSource {
   /** Includes the names of all rows in the head of a paged collection. Undefined if they are not known. */
   headNames: Set<string> | undefined;
   /** The pages that the running command has taken for absent. */
-  readonly missed: string[] = [];
+  missed: Set<string> | undefined;
   /** Those of all runs since the last load. They may have been written, so they are not loaded before the rollback. */
   #guessed: Set<string> | undefined;
   #hasHead = false;
@@ -147,7 +147,7 @@ export class RowLoader implements PageSource {
   require(name: string): void {
     if (this.hasNamed(name) || (!this.isGuessed(name) && this.loadNamed([name]).length === 0)) return;
     this.#guessed = (this.#guessed ?? new Set<string>()).add(name);
-    this.missed.push(name);
+    this.missed = (this.missed ?? new Set<string>()).add(name);
   }
 
   isGuessed(name: string): boolean {

@@ -273,6 +273,7 @@ export class Batch {
   rollback(savepoint: number): void {
     for (const { slot, object, oneRow, live, length, bytes } of this.#undo.splice(savepoint).reverse()) {
       this.guard.valueBytes -= bytes;
+      if (live !== undefined) this.guard.elementBytes -= bytes;
       live?.rollback(length);
       if (live instanceof OneRow) live.deferred = undefined;
       slot.object = object;
@@ -286,6 +287,7 @@ export class Batch {
    */
   logWrite(slot: Slot, live?: LiveValue, length = 0, bytes = live?.log.bytesSince(length) ?? 0): void {
     this.guard.valueBytes += bytes;
+    if (live !== undefined) this.guard.elementBytes += bytes;
     this.#undo.push({ slot, object: slot.object, oneRow: slot.oneRow, live, length, bytes, nowMs: slot.nowMs });
   }
 

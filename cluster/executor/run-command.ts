@@ -127,8 +127,10 @@ function finishCommand(
   if (live instanceof ManyRows && live.loader.blocks !== undefined)
     for (const blocks of live.loader.blocks.missed.splice(0))
       run.recordNeed(slot, { kind: 'order', names: [], blocks }, false);
-  if (live instanceof ManyRows && live.loader.missed.length > 0)
-    run.recordNeed(slot, { kind: 'pages', names: live.loader.missed.splice(0) }, false);
+  if (live instanceof ManyRows && live.loader.missed !== undefined) {
+    run.recordNeed(slot, { kind: 'pages', names: [...live.loader.missed] }, false);
+    live.loader.missed = undefined;
+  }
   const staysLive = live.type.name !== undefined && !live.isMissing;
   if (live.log.length > length) {
     batch.logWrite(slot, live, length);

@@ -1,7 +1,7 @@
 /** Stops a batch before it has too many keys, or exhausts the memory of the process. */
 
 import type { Failure } from '../failure.js';
-import { ACCESSES_PER_MEMORY_CHECK, SHARED_KEYS_MAX, TRANSACTION_KEYS_MAX } from './limits.js';
+import { ACCESSES_PER_MEMORY_CHECK, ELEMENT_BYTES_CHECKED, SHARED_KEYS_MAX, TRANSACTION_KEYS_MAX } from './limits.js';
 
 export const TOO_MANY_KEYS: Failure = {
   code: 'Refused',
@@ -15,7 +15,10 @@ export const NO_MEMORY_FOR_KEYS: Failure = {
 export class SizeGuard {
   /** The size of the values that the batch has read or written. They are outside the heap, but count against it. */
   valueBytes = 0;
+  /** The part of them that are written elements. Rollback logs keep every version until the commit. */
+  elementBytes = 0;
   #accesses = 0;
+  #nextCheckBytes: number = ELEMENT_BYTES_CHECKED.from;
 
   constructor(private readonly freeHeapBytes: () => number) {}
 
@@ -23,6 +26,10 @@ export class SizeGuard {
    * HOT PATH. Call it for each access to a key. Returns the reason why a batch of `keyCount` keys must stop, if any.
    */
   refusal(keyCount: number): Failure | undefined {
+    if (this.elementBytes > this.#nextCheckBytes) {
+      if (this.valueBytes > this.freeHeapBytes()) return NO_MEMORY_FOR_KEYS;
+      this.#nextCheckBytes = this.elementBytes + ELEMENT_BYTES_CHECKED.every;
+    }
     if (keyCount <= SHARED_KEYS_MAX) return undefined;
     if (keyCount > TRANSACTION_KEYS_MAX) return TOO_MANY_KEYS;
     const isDue = this.#accesses++ % ACCESSES_PER_MEMORY_CHECK === 0;

@@ -7,8 +7,8 @@ import { collectionType } from '../../datatypes/key-type.js';
 import { Paged } from '../../datatypes/paged.js';
 import { eachOf } from '../../datatypes/work.js';
 import type { ItemHash } from './item-hash.js';
-import { firstShape, type Growth, nextShape, type Reservation, type Shape, sizeRefusal } from './layer.js';
-import { LAYERS_MAX, PAGE_BYTES } from './limits.js';
+import { firstShape, type Growth, nextShape, type Reservation, type Shape, sizeRefusal, sumOf } from './layer.js';
+import { LAYERS_MAX, PAGE_BYTES, SELECTED_BYTES_MAX } from './limits.js';
 import { chainOf, countName, emptyLayer, isBloomElement, pageName, type StoredLayer } from './names.js';
 
 export const BLOOM = collectionType(BLOOM_TYPE, (elements, log) => new Paged(elements, log), isBloomElement);
@@ -46,6 +46,14 @@ export class Filter {
     const filter = new Filter(elements, elements.log.source.writers ?? ONLY_WRITER, reservation, []);
     filter.#addLayer(shape);
     return filter;
+  }
+
+  /** Returns an error if that many items could select more pages than a command may hold in memory. */
+  refusalOf(items: number): string | undefined {
+    const bytes = sumOf(this.layers, ({ bits, hashes }) => Math.min(bits / 8, items * hashes * PAGE_BYTES));
+    if (items === 1 || bytes <= SELECTED_BYTES_MAX) return undefined;
+    const itemsMax = Math.floor(SELECTED_BYTES_MAX / PAGE_BYTES / sumOf(this.layers, ({ hashes }) => hashes));
+    return `ERR too many items for a filter of this size: send at most ${Math.max(1, itemsMax)} in one command`;
   }
 
   has(item: ItemHash): boolean {

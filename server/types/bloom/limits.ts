@@ -12,5 +12,7 @@ export const ITEMS_MAX = 2 ** 40;
 export const FIRST_CAPACITY_MAX = 2 ** 30;
 export const EXPANSION_MAX = 32_768;
 export const CHUNK_BYTES_MAX = 16 * 1024 * 1024;
+/** The pages that the items of one command may select. A command holds several copies of each in memory. */
+export const SELECTED_BYTES_MAX = 256 * 1024 * 1024;
 /** A command lets other requests run after about this many page accesses. */
 export const PAGES_PER_STEP = 1000;

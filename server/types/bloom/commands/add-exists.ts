@@ -20,10 +20,20 @@ const WITH_DEFAULTS: Insertion = { reservation: DEFAULT_RESERVATION, itemsAt: 2 
 
 type Answer = boolean | string;
 
-/** Returns an answer for each item, up to the first error. */
-function* answersFor(filter: Filter, items: readonly Buffer[], answer: (item: ItemHash) => Answer): Work<Answer[]> {
+/** Returns an answer for each item, up to the first error, or else an error for the whole command. */
+function* answersFor(
+  filter: Filter,
+  items: readonly Buffer[],
+  answer: (item: ItemHash) => Answer,
+): Work<Answer[] | string> {
   const answers: Answer[] = [];
+  let checkedLayers = 0;
   for (const item of items) {
+    if (filter.layers.length > checkedLayers) {
+      const refusal = filter.refusalOf(items.length);
+      if (refusal !== undefined) return refusal;
+      checkedLayers = filter.layers.length;
+    }
     const given = answer(new ItemHash(item));
     answers.push(given);
     if (typeof given === 'string') break;
@@ -51,6 +61,7 @@ function* insert(
   const filter = Filter.open(elements) ?? (reservation ? Filter.create(elements, reservation) : NOT_FOUND);
   if (typeof filter === 'string') return filter;
   const answers = yield* answersFor(filter, args.slice(itemsAt), (item) => filter.add(item));
+  if (typeof answers === 'string') return answers;
   if (!isList && typeof answers[0] === 'string') return answers[0];
   yield* filter.save();
   return writeAnswers(out, answers, isList);
@@ -79,7 +90,8 @@ function existsRow(name: string, isList: boolean, summary: string): CommandRow {
     *run(elements, { args, out }) {
       const filter = Filter.open(elements);
       if (filter === undefined) return writeAbsent(args, out);
-      return writeAnswers(out, yield* answersFor(filter, args.slice(2), (item) => filter.has(item)), isList);
+      const answers = yield* answersFor(filter, args.slice(2), (item) => filter.has(item));
+      return typeof answers === 'string' ? answers : writeAnswers(out, answers, isList);
     },
   });
 }

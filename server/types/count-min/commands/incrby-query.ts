@@ -7,15 +7,20 @@ import type { KeyFunction } from '../../../datatypes/key-type.js';
 import { PAGES } from '../../../datatypes/needed-elements.js';
 import { inSteps } from '../../../datatypes/work.js';
 import { COUNT_MAX, type Layout } from '../elements.js';
-import { CELLS_PER_COMMAND_MAX } from '../limits.js';
+import { CELLS_PER_COMMAND_MAX, HASHED_BYTES_MAX } from '../limits.js';
 import { SKETCH, type Sketch } from '../sketch.js';
 import { described, NO_SKETCH } from './described.js';
 
 type Run = KeyFunction<Sketch>['run'];
 
-function tooManyItems({ depth }: Layout, items: number): string | undefined {
-  if (items * depth <= CELLS_PER_COMMAND_MAX) return undefined;
-  return `CMS: a command may have at most ${Math.floor(CELLS_PER_COMMAND_MAX / depth)} items at a depth of ${depth}`;
+/** Every `step`th argument after the key is an item. */
+function tooMuchWork({ depth }: Layout, args: readonly Buffer[], step: number): string | undefined {
+  if (((args.length - 2) / step) * depth > CELLS_PER_COMMAND_MAX)
+    return `CMS: a command may have at most ${Math.floor(CELLS_PER_COMMAND_MAX / depth)} items at a depth of ${depth}`;
+  let bytes = 0;
+  for (let at = 2; at < args.length; at += step) bytes += args[at].length;
+  if (bytes * depth <= HASHED_BYTES_MAX) return undefined;
+  return `CMS: the items of a command may have at most ${Math.floor(HASHED_BYTES_MAX / depth)} bytes at a depth of ${depth}`;
 }
 
 /** Passes the lowest of each item's cells to `reply`. */
@@ -39,7 +44,7 @@ const incrby: Run = (sketch, { args, out }) => {
   const layout = sketch.layout();
   if (layout === undefined) return NO_SKETCH;
   const items = args.length / 2 - 1;
-  const refusal = tooManyItems(layout, items);
+  const refusal = tooMuchWork(layout, args, 2);
   if (refusal !== undefined) return refusal;
   const increments: number[] = [];
   let sum = 0n;
@@ -64,7 +69,7 @@ const query: Run = (sketch, { args, out }) => {
   const layout = sketch.layout();
   if (layout === undefined) return NO_SKETCH;
   const items = args.length - 2;
-  const refusal = tooManyItems(layout, items);
+  const refusal = tooMuchWork(layout, args, 1);
   if (refusal !== undefined) return refusal;
   out.array(items);
   return estimateEach(

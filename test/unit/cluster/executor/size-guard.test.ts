@@ -1,5 +1,5 @@
 import test from 'ava';
-import { SHARED_KEYS_MAX, TRANSACTION_KEYS_MAX } from '../../../../cluster/executor/limits.js';
+import { ELEMENT_BYTES_CHECKED, SHARED_KEYS_MAX, TRANSACTION_KEYS_MAX } from '../../../../cluster/executor/limits.js';
 import { NO_MEMORY_FOR_KEYS, SizeGuard, TOO_MANY_KEYS } from '../../../../cluster/executor/size-guard.js';
 
 test('a batch is stopped one key past the limit', (t) => {
@@ -13,4 +13,13 @@ test('only a large batch is stopped when its values exceed the free heap', (t) =
   guard.valueBytes = 2;
   t.is(guard.refusal(SHARED_KEYS_MAX), undefined);
   t.is(guard.refusal(SHARED_KEYS_MAX + 1), NO_MEMORY_FOR_KEYS);
+});
+
+test('a batch of one key is stopped when its written elements outgrow the free heap', (t) => {
+  const { from, every } = ELEMENT_BYTES_CHECKED;
+  const guard = new SizeGuard(() => from + every);
+  guard.valueBytes = guard.elementBytes = from + 1;
+  t.is(guard.refusal(1), undefined);
+  guard.valueBytes = guard.elementBytes = from + 2 * every;
+  t.is(guard.refusal(1), NO_MEMORY_FOR_KEYS);
 });

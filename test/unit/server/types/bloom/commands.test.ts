@@ -146,3 +146,13 @@ test.serial('a damaged header or payload is refused, or gives a filter that work
     }),
   );
 });
+
+test.serial('a command whose items select too many pages is refused, and changes nothing', async (t) => {
+  const refusal = 'ERR too many items for a filter of this size: send at most 262 in one command';
+  await call('BF.RESERVE', 'wide', '1e-300', 10_000_000);
+  for (const name of ['BF.MADD', 'BF.MEXISTS']) t.is(await call(name, 'wide', ...items(263)), refusal);
+  t.is(await call('BF.CARD', 'wide'), 0);
+  const growing = ['CAPACITY', 100, 'ERROR', '1e-300', 'EXPANSION', 32_768, 'ITEMS', ...items(1_000)];
+  t.regex(String(await call('BF.INSERT', 'growing', ...growing)), /^ERR too many items/);
+  t.is(await call('EXISTS', 'growing'), 0);
+});

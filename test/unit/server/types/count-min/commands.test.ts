@@ -150,6 +150,8 @@ test.serial('invalid arguments and sizes get an error, and change nothing', asyn
     'CMS.INCRBY deep a 1 b -1': /^CMS: Number cannot be negative$/,
     [`CMS.INCRBY deep${' a 1'.repeat(1025)}`]: /at most 1024 items/,
     [`CMS.QUERY deep${' a'.repeat(1025)}`]: /at most 1024 items/,
+    [`CMS.QUERY deep ${'a'.repeat(2 ** 18 + 1)}`]: /at most 262144 bytes/,
+    [`CMS.INCRBY deep ${'a'.repeat(2 ** 18 + 1)} 1`]: /at most 262144 bytes/,
     'CMS.MERGE new x deep': /^CMS: key does not exist$/,
     'CMS.MERGE text 1 deep': /^WRONGTYPE/,
     'CMS.MERGE deep x deep': /^CMS: invalid numkeys$/,
