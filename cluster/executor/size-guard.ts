@@ -11,6 +11,11 @@ export const NO_MEMORY_FOR_KEYS: Failure = {
   code: 'Refused',
   reason: "the keys and values of the script or transaction do not fit in this node's heap",
 };
+/** Unlike `NO_MEMORY_FOR_KEYS`, it never makes a transaction run without atomicity. */
+export const NO_MEMORY_FOR_WRITES: Failure = {
+  code: 'Refused',
+  reason: "the writes of the script or transaction do not fit in this node's heap",
+};
 
 export class SizeGuard {
   /** The size of the values that the batch has read or written. They are outside the heap, but count against it. */
@@ -27,7 +32,7 @@ export class SizeGuard {
    */
   refusal(keyCount: number): Failure | undefined {
     if (this.elementBytes > this.#nextCheckBytes) {
-      if (this.valueBytes > this.freeHeapBytes()) return NO_MEMORY_FOR_KEYS;
+      if (this.valueBytes > this.freeHeapBytes()) return NO_MEMORY_FOR_WRITES;
       this.#nextCheckBytes = this.elementBytes + ELEMENT_BYTES_CHECKED.every;
     }
     if (keyCount <= SHARED_KEYS_MAX) return undefined;

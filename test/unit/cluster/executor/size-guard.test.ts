@@ -1,6 +1,11 @@
 import test from 'ava';
 import { ELEMENT_BYTES_CHECKED, SHARED_KEYS_MAX, TRANSACTION_KEYS_MAX } from '../../../../cluster/executor/limits.js';
-import { NO_MEMORY_FOR_KEYS, SizeGuard, TOO_MANY_KEYS } from '../../../../cluster/executor/size-guard.js';
+import {
+  NO_MEMORY_FOR_KEYS,
+  NO_MEMORY_FOR_WRITES,
+  SizeGuard,
+  TOO_MANY_KEYS,
+} from '../../../../cluster/executor/size-guard.js';
 
 test('a batch is stopped one key past the limit', (t) => {
   const guard = new SizeGuard(() => 1);
@@ -21,5 +26,5 @@ test('a batch of one key is stopped when its written elements outgrow the free h
   guard.valueBytes = guard.elementBytes = from + 1;
   t.is(guard.refusal(1), undefined);
   guard.valueBytes = guard.elementBytes = from + 2 * every;
-  t.is(guard.refusal(1), NO_MEMORY_FOR_KEYS);
+  t.is(guard.refusal(1), NO_MEMORY_FOR_WRITES);
 });
