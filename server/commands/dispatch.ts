@@ -180,8 +180,13 @@ export class Dispatcher implements RequestHandler {
   }
 
   #pause(call: Request, command: RunnableCommand): void {
-    this.#server.pause.hold(call.connection, mayWrite(call, command), () => {
+    const { pause } = this.#server;
+    const wasWrite = mayWrite(call, command);
+    pause.hold(call.connection, wasWrite, () => {
       if (call.connection.isClosed) call.slot.complete();
+      // Its function may have been replaced by one that writes.
+      else if (!wasWrite && pause.appliesTo(call.connection, true) && mayWrite(call, command))
+        this.#pause(call, command);
       // Recheck the ACL, as Redis does: permissions may have changed during the pause.
       else if (!this.#rejectIfDenied(call, command)) this.#proceed(call, command);
     });
@@ -284,7 +289,6 @@ export class Dispatcher implements RequestHandler {
     } else if (command.row.hasValidForm?.(args) === false) {
       this.#reject(call, wrongArity(command.fullName), command);
     } else if (transaction.add(args)) {
-      transaction.writes ||= mayWrite(call, command);
       if (takesMemory(call, command)) transaction.mayGrowMemory = true;
       slot.out.simple('QUEUED');
       slot.complete();
@@ -359,9 +363,18 @@ function refusesSubscriber({ connection, job }: Call, { fullName }: Command): bo
 const ALSO_WRITES = ['publish', 'spublish', 'pfcount'];
 
 function mayWrite({ server, connection: { transaction }, args }: Call, command: Command): boolean {
+  if (command.fullName !== 'exec') return requestMayWrite(server, command, args);
+  // A function can be replaced by one that writes after its call was queued.
+  return (transaction?.requests ?? []).some((request) => {
+    const queued = server.commands.resolve(request);
+    return queued !== undefined && requestMayWrite(server, queued, request);
+  });
+}
+
+function requestMayWrite(server: Server, command: Command, args: readonly Buffer[]): boolean {
   const { fullName } = command;
   if (WRITING_SCRIPTS.includes(fullName)) return !declaresNoWrites(server, command, args);
-  return isWrite(command) || ALSO_WRITES.includes(fullName) || (transaction?.writes === true && fullName === 'exec');
+  return isWrite(command) || ALSO_WRITES.includes(fullName);
 }
 
 /**

@@ -59,8 +59,6 @@ export class QueuedRequests {
   readonly requests: Buffer[][] = [];
   /** Whether a request was refused. `EXEC` then runs none of them. */
   isAborted = false;
-  /** Whether any queued command writes. */
-  writes = false;
   /** Whether any queued command may increase memory usage. */
   mayGrowMemory = false;
   #bytes = 0;

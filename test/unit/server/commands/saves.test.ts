@@ -207,6 +207,34 @@ test('two SHUTDOWN SAVEs share one dump, so that the stop cannot fail the second
   t.is(saves.count, 1);
 });
 
+test('SHUTDOWN SAVE holds a transaction whose function has begun to write since it was queued', async (t) => {
+  const { live, client } = await start(t, { storage: 'memory' });
+  const load = (flags: string) =>
+    client.ask(
+      `FUNCTION LOAD REPLACE "#!lua name=l\\nredis.register_function{function_name='f', flags={${flags}}, ` +
+        `callback=function(keys) return redis.call('SET', keys[1], 'v') end}"`,
+    );
+  const writer = await live.connect();
+  await load("'no-writes'");
+  writer.socket.write('MULTI\r\nFCALL f 1 late\r\n');
+  const isQueued = () => [...live.server.clients].some(({ transaction }) => transaction?.requests.length === 1);
+  await waitUntil('the call is queued', DEADLINE_MS, () => isQueued() || 'no');
+  await load('');
+  const held = holdSaves(live);
+  const refused = client.ask('SHUTDOWN SAVE');
+  await held.reached;
+  let isAcknowledged = false;
+  const written = writer.ask('EXEC').finally(() => {
+    isAcknowledged = true;
+  });
+  await waitUntil('EXEC arrives', DEADLINE_MS, () => isAcknowledged || live.server.pause.heldCount > 0 || 'no');
+  t.false(isAcknowledged);
+  void live.server.saves.cancel();
+  held.release();
+  await refused;
+  t.is(await written, `${OK}+QUEUED\r\n*1\r\n${OK}`);
+});
+
 test('a monitor, which no pause holds, cannot write with a script or a transaction', async (t) => {
   const { live, client } = await start(t, { storage: 'memory' });
   const monitor = await live.connect();
