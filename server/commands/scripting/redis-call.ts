@@ -16,9 +16,13 @@ import type { ScriptRecord } from '../forwarding/script-record.js';
 import { homeRefusal } from '../home-check.js';
 import { unconfirmedPatternError } from '../pattern-check.js';
 import type { Server } from '../server.js';
+import { explainMissingCommand } from '../unsupported-features.js';
 import { type DetachedCall, runDetached } from './detached-call.js';
 import { KeyListings } from './key-listings.js';
 
+const UNKNOWN = 'ERR Unknown Redis command called from script';
+/** How much of an unknown name is examined for advice. */
+const NAME_BYTES_MAX = 128;
 const WRONG_COUNT = 'ERR Wrong number of args calling Redis command from script';
 const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
 const LEVELS = ['debug', 'debug', 'info', 'warn'] as const;
@@ -76,7 +80,7 @@ export class ScriptCalls extends Caller implements ScriptHost {
     this.budget.calls++;
     this.isWaiting = false;
     const command = server.commands.resolve(args);
-    if (command === undefined) return this.#reject(command, 'ERR Unknown Redis command called from script');
+    if (command === undefined) return this.#reject(command, unknownCommand(args));
     const traits = command.scriptTraits;
     const refusal = this.#refusal(command, args) ?? unconfirmedPatternError(server, command.row, args);
     if (job.keys.isStuck) return 'again';
@@ -210,4 +214,9 @@ export class ScriptCalls extends Caller implements ScriptHost {
     else if (this.rights.record.denied()) this.server.access.denial(this.connection, user, command, args, 'lua');
     return `ERR ACL failure in script: ${denialReason(user, command, denial)}`;
   }
+}
+
+function unknownCommand([name]: readonly Buffer[]): string {
+  const explanation = explainMissingCommand(name.toString('latin1', 0, NAME_BYTES_MAX));
+  return explanation === undefined ? UNKNOWN : `${UNKNOWN}: ${explanation}`;
 }

@@ -161,6 +161,7 @@ test.serial('coroutines can use the redis API and are aborted with their script'
   t.is(await inCoroutine('return redis.sha1hex("x")'), bulk('11f6ad8ec52a2984abaafd7c3b516503785c2072'));
   t.is(await inCoroutine('return redis.log(redis.LOG_DEBUG, "x")'), '$-1\r\n');
   t.is(await inCoroutine('return redis.pcall("nosuch").err'), bulk('ERR Unknown Redis command called from script'));
+  t.regex(await inCoroutine('redis.call("topk.add")'), /^-ERR Unknown Redis command .*: top-k lists .* ZINCRBY/);
   t.regex(await inCoroutine('redis.call("nosuch")'), /^-ERR Unknown Redis command called from script script: /);
   t.is(await inCoroutine('return #string.rep("a", 1e5):upper()'), ':100000\r\n');
   await client.ask('CONFIG SET lua-time-limit 300');
