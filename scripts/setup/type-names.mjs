@@ -82,22 +82,27 @@ function importsOf(path, text) {
 }
 
 /** The names of Redis's core types, such as `set` and `list`, are ordinary words, so only imports reveal those. */
-function nameFinder({ name, family, redisModule }) {
+function nameFinder({ folder, name, family, redisModule }) {
   if (redisModule === undefined) return () => undefined;
   const word = redisModule.prefix.slice(0, -1);
-  // The type's name, a command in upper case, or its prefix in a regular expression.
-  const anywhere = new RegExp(`${name}|\\b${word.toUpperCase()}\\.(?:[A-Z]{2,}\\b|\\*)|\\b${word}\\\\\\.`);
-  // The prefix in lower case, but not in a file name or an expression; an ACL category; the title.
+  const upper = word.toUpperCase();
+  // The type's name, a command in upper case, or its prefix in a regular expression, alone or among alternatives.
+  const anywhere = new RegExp(
+    `${name}|\\b${upper}\\.(?:[A-Z]{2,}\\b|\\*)|\\b(?:${word}|${upper})(?:(?:\\|\\w+)*\\))?(?:\\\\\\.|\\[\\.\\])`,
+  );
+  const words = `(?:${word}|${family.group}|${folder})`;
+  // The prefix, but not in a file name, an expression or a sentence; an ACL category; a bare name; the title.
   const inStrings = [
     `(?<![\\w/.{-])${word}\\.(?!(?:js|md)\\b)`,
-    `@(?:${word}|${family.group})\\b`,
-    ...(FORMATS.includes(family.title) ? [] : [family.title.replace(/e?s$/, '')]),
+    `^.${upper}\\.`,
+    `@${words}\\b`,
+    ...(FORMATS.includes(family.title) ? [] : [`^.${words}.$`, family.title.replace(/e?s$/, '')]),
   ];
   const inString = new RegExp(inStrings.join('|'));
   return (text, mayNameModule) =>
     anywhere.exec(text)?.[0] ??
-    stringsIn(text).find(
-      (string) => inString.test(string) || (!mayNameModule && string.slice(1, -1) === redisModule.name),
+    stringsIn(text).find((string) =>
+      string.slice(1, -1) === redisModule.name ? !mayNameModule : inString.test(string),
     );
 }
 

@@ -1,5 +1,5 @@
 /**
- * Splits the compact text of a JSON document into tree nodes, one level at a time. It does not convert values, so
+ * Splits compact text in JSON format into tree nodes, one level at a time. It does not convert values, so
  * numbers and member order stay as stored. The text is a latin1 byte string and may be truncated. Used by the browser
  * code.
  */

@@ -80,8 +80,8 @@ export interface Replaced {
 export interface History {
   /**
    * The write by which the sibling is ordered among others. A string without one applies to whichever origin is newest.
-   * A collection has one if its last write did not change the elements, and a JSON document if that write kept its
-   * root.
+   * A collection has one if its last write did not change the elements, or kept the element that `rootOf` of its
+   * type finds.
    */
   readonly origin?: Dot | undefined;
   /** With the sibling's expiry, these two form its inherited TTL. */

@@ -17,6 +17,11 @@ const PLANTED = {
   'server/net/h.ts': "const rules = ['+@json'];",
   'server/net/i.ts': "const reads = 'get toy.read';",
   'server/net/j.ts': "const advice = 'use a spinning top';",
+  'server/net/k.ts': "name.startsWith('BF.');",
+  'server/net/l.ts': '/^(?:toy|other)\\./i.test(name);',
+  'server/net/m.ts': '/^JSON[.]/.test(name);',
+  'server/net/n.ts': "if (category === 'bloom') return;",
+  'server/net/o.ts': "if (group === 'cms') return;",
 };
 const HARMLESS = `import { json } from 'node:stream/consumers';
 // It's JSON.
