@@ -6,6 +6,7 @@
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { InFlight } from '../../client/in-flight.js';
+import type { Words } from '../../datatypes/rdb/rdb-codec.js';
 import { divided, explainRefusal, isDivisible } from '../../migration/to-redis/module-values.js';
 import { BULK_BYTES_MIN, bulkBytesMax } from '../../migration/to-redis/size-limit.js';
 import type { KeySpec } from '../../protocol/catalog/described-command.js';
@@ -27,6 +28,9 @@ import { readDumped } from './read-dumped.js';
 const KEY_AT = 3;
 const FIRST_OPTION = 6;
 const DEFAULT_TIMEOUT_MS = 1000;
+/** How long the target keeps an incomplete value after its latest chunk. */
+const PARTIAL_TTL_MS = '60000';
+const LOST_AT_TARGET = 'ERR A key was deleted or replaced at the target instance during the transfer';
 const HAS_KEY_TOO = 'ERR When using MIGRATE KEYS option, the key argument must be set to the empty string';
 const IN_TRANSACTION = 'ERR MIGRATE waits for another server, and so can not be part of a transaction';
 const HAS_SIBLINGS = 'ERR A key has siblings, of which the target instance could take only one. Merge them first';
@@ -181,18 +185,27 @@ async function restore(target: MigrateTarget, name: Buffer, read: ReadKey, repla
   const mayBeTooLong = value.length > BULK_BYTES_MIN && isDivisible(value);
   const bytesMax = mayBeTooLong ? await bulkBytesMax((...words) => target.call(...words)) : value.length;
   const { payload, chunks } = divided(name, value, bytesMax);
-  const options = ['ABSTTL', ...(replaces ? ['REPLACE'] : [])];
-  await target.request('RESTORE', name, `${expiryMs}`, payload, ...options).catch((error: MigrationError) => {
+  const isWhole = payload === value;
+  const ttl = isWhole ? `${expiryMs}` : PARTIAL_TTL_MS;
+  const options = [...(isWhole ? ['ABSTTL'] : []), ...(replaces ? ['REPLACE'] : [])];
+  await target.request('RESTORE', name, ttl, payload, ...options).catch((error: MigrationError) => {
     throw new MigrationError(explainRefusal(error.message, payload), error.isFatal);
   });
+  if (!isWhole) await complete(target, name, chunks, expiryMs);
+  for (const command of expiryCommands(name, expiringFields)) await target.request(...command);
+}
+
+/** A partly written value would give wrong answers, so it is deleted, or expires if the connection is lost. */
+async function complete(target: MigrateTarget, name: Buffer, chunks: Iterable<Words>, expiryMs: number): Promise<void> {
   try {
-    for (const command of chunks) await target.request(...command);
+    for (const command of chunks)
+      await Promise.all([target.request(...command), target.request('PEXPIRE', name, PARTIAL_TTL_MS)]);
+    const isThere = await target.request(...(expiryMs === 0 ? ['PERSIST', name] : ['PEXPIREAT', name, `${expiryMs}`]));
+    if (isThere !== 1) throw new MigrationError(LOST_AT_TARGET, false);
   } catch (error) {
-    // A partly written value would give wrong answers.
     await target.call('DEL', name);
     throw error;
   }
-  for (const command of expiryCommands(name, expiringFields)) await target.request(...command);
 }
 
 /** Deletes the sent keys that are unchanged, and replies. The deletions are committed even if the reply is an error. */

@@ -22,6 +22,11 @@ export interface ModuleFormat extends ModuleType {
    * `UnsupportedValue`.
    */
   read(parts: ModuleReader): Iterable<Element | undefined>;
+  /**
+   * For a type with `loadChunk`: the command that counts a value's items, and that count in its parts. A chunk would
+   * overwrite what a client adds during an import, so the import fails if the count changes.
+   */
+  readonly length?: { readonly command: string; read(parts: ModuleReader): number };
   /** See `RdbEncoder`. It sees the elements in name order. */
   encoder(): {
     survey(element: Element): void;
@@ -32,7 +37,7 @@ export interface ModuleFormat extends ModuleType {
 }
 
 export function moduleCodec(format: ModuleFormat): RdbCodec {
-  const { loadChunk } = format;
+  const { loadChunk, length } = format;
   return {
     module: format,
     reads: () => false,
@@ -47,8 +52,9 @@ export function moduleCodec(format: ModuleFormat): RdbCodec {
     ...(loadChunk && {
       steps: {
         bytesMin: CHUNKED_BYTES_MIN,
+        ...(length && { lengthCommand: length.command }),
         async write(key, target) {
-          await target.begin(zeroedPayload(key.value));
+          await target.begin(zeroedPayload(key.value), length?.read(new ModuleReader(new RdbReader(key.value))));
           for (const command of chunkCommands(key, loadChunk)) await target.add([command]);
         },
       },

@@ -96,7 +96,7 @@ export interface EncodedKey extends ValueForm {
 export interface ImportSteps {
   /** Smaller values are written with a single `RESTORE`. */
   readonly bytesMin: number;
-  /** The command that counts the items, if adding one is not idempotent. */
+  /** The command that counts the items, if adding one is not idempotent, or a step could undo a client's addition. */
   readonly lengthCommand?: string;
   /** Rejects with `MalformedData`, or with the failure of a step. */
   write(key: EncodedKey, target: StepTarget): Promise<void>;

@@ -59,6 +59,8 @@ function isFailure(
 ): boolean {
   const reply = replies[at];
   if (reply instanceof Error || (reply === 0 && CHANGES_TTL.includes(name))) return true;
+  // A command on several items can fail for some of them, at a limit that the source does not have.
+  if (Array.isArray(reply) && reply.some((part) => part instanceof Error)) return true;
   return probes.some((_, index) => mayHaveExpired(replies[at - 1 - index], nowMs));
 }
 

@@ -4,6 +4,8 @@
 export const BATCH_COMMANDS_MAX = 1000;
 export const BATCH_BYTES_MAX: number = 1024 * 1024;
 export const BATCHES_IN_FLIGHT_MAX = 4;
+/** The default of `client-query-buffer-limit`, for a user who may not read the option. */
+export const REQUEST_BYTES_DEFAULT: number = 64 * 1024 * 1024;
 
 /**
  * Stale keys are refetched when the stream is idle, when this many have accumulated, or after this much of the stream.

@@ -7,6 +7,7 @@
  */
 import { moduleOfCommand, REDIS_MODULES } from '../../types/module-commands.js';
 import { isSearchCommand } from '../import-export/left-behind.js';
+import { BULK_BYTES_MIN, bulkBytesMax } from '../to-redis/size-limit.js';
 import { AheadKeys } from './ahead-keys.js';
 import { type PlannedCommand, runBatch } from './batch.js';
 import type { ShardView } from './cluster-keys.js';
@@ -15,6 +16,7 @@ import {
   BATCH_BYTES_MAX,
   BATCH_COMMANDS_MAX,
   BATCHES_IN_FLIGHT_MAX,
+  REQUEST_BYTES_DEFAULT,
   STALE_KEYS_MAX,
   STALE_STREAM_BYTES_MAX,
 } from './limits.js';
@@ -87,6 +89,8 @@ export class Replay {
   #settledAt: number;
   /** Valkey's modules have commands of the same names, but other values. Undefined until such a command arrives. */
   #isValkey: boolean | undefined;
+  /** A longer command would make the node close the connection. Undefined until a long one arrives. */
+  #bytesMax: number | undefined;
 
   constructor(parts: ReplayDeps, { offset, db, maybeAppliedUntil }: ReplayStart) {
     this.#parts = parts;
@@ -199,6 +203,8 @@ export class Replay {
     const { name, bytes } = command;
     if (REPLAYED_OF_MODULES.has(name))
       this.#isValkey ??= /^valkey_version:/m.test(await this.#parts.reader.info('server'));
+    if (bytes.length > BULK_BYTES_MIN)
+      this.#bytesMax ??= await bulkBytesMax((...words) => target.call(db, ...words), REQUEST_BYTES_DEFAULT);
     const words = wordsOf(command);
     const keys = await this.#parts.keys.of(name, words, db);
     const names = keys.flatMap((key) => (key.db === db ? [key.name] : []));
@@ -235,10 +241,11 @@ export class Replay {
   }
 
   /** Whether the command would have the same effect here as it had at the source. */
-  #mayRun({ name, keys }: PlannedCommand, end: number): boolean {
+  #mayRun({ name, keys, bytes }: PlannedCommand, end: number): boolean {
     const { target, shard } = this.#parts;
     if (end <= this.#ahead.unknownUntil || this.unknown.has(name) || !isReplayed(name)) return false;
     if (this.#isValkey && REPLAYED_OF_MODULES.has(name)) return false;
+    if (keys.length > 0 && bytes.length > (this.#bytesMax ?? bytes.length)) return false;
     return keys.every((key) => {
       if (this.#stale.has(key) || this.#ahead.includes(key, end)) return false;
       if (target.refused.has(key) || target.own?.has(key) || shard?.owns(key) === false) return false;

@@ -89,7 +89,8 @@ export class LargeCollectionImport implements StepTarget {
     const { lengthCommand } = this.steps;
     // Appending is not idempotent, so the length is checked before a retry.
     const reply = await withRetries(async (mayBeDone) => {
-      const found = mayBeDone && lengthCommand ? await this.client.call(lengthCommand, this.key.name) : undefined;
+      const found =
+        mayBeDone && lengthCommand && length > 0 ? await this.client.call(lengthCommand, this.key.name) : undefined;
       return found instanceof Error || found === this.#written + length ? found : this.#send(commands);
     });
     accepted(reply);

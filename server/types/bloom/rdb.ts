@@ -148,5 +148,6 @@ export const rdb = moduleCodec({
   module: 'RedisBloom',
   read,
   encoder: () => new Encoder(),
+  length: { command: 'BF.CARD', read: (parts) => parts.unsigned() },
   loadChunk: (key, offset, bytes) => ['BF.LOADCHUNK', key, String(offset + bytes.length + 1), bytes],
 });

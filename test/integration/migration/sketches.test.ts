@@ -6,6 +6,7 @@ import { connect } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import test, { type ExecutionContext } from 'ava';
 import type { Redis } from 'ioredis';
+import { FaultyProxy } from '../../../scripts/harness/faulty-proxy.js';
 import { ModuleWriter } from '../../../server/datatypes/rdb/module-parts.js';
 import { appendFooter } from '../../../server/datatypes/rdb/payload.js';
 import { PayloadWriter } from '../../../server/datatypes/rdb/payload-writer.js';
@@ -104,6 +105,27 @@ test.serial('an import completes a filter that an interrupted one has left', asy
   for (const key of KEYS) t.true((await source.ask('DUMP', key)) === (await target.ask('DUMP', key)), key);
 });
 
+test.serial('an import fails if its chunks may have overwritten what a client added', async (t) => {
+  const [source, target] = [await filled(t), await startFixture(t)];
+  await cartwheel('export', source.file, '-p', source.port);
+  const add = () => target.ask('BF.ADD', 'dense', 'meanwhile');
+  const { code, text } = await target.disturbed('BF.LOADCHUNK', add, 'import', source.file);
+  t.is(code, 1);
+  t.regex(text, /"dense": it was deleted, evicted or changed while it was written/);
+});
+
+test.serial('an interrupted MIGRATE keeps the filter, and its part at the target expires', async (t) => {
+  const [source, target] = [await filled(t), await emptyTarget(t)];
+  await source.ask('PERSIST', 'dense');
+  const proxy = await FaultyProxy.start(target.port);
+  t.teardown(() => proxy.close());
+  proxy.onRequest = (chunk) => void (chunk.includes('BF.LOADCHUNK') && proxy.close());
+  await t.throwsAsync(source.ask('MIGRATE', '127.0.0.1', proxy.port, 'dense', 0, 60_000), { message: /^IOERR/ });
+  t.true((await target.client.pttl('dense')) > 0);
+  t.is(await source.ask('MIGRATE', '127.0.0.1', target.port, 'dense', 0, 60_000, 'REPLACE'), 'OK');
+  t.is(await target.client.pttl('dense'), -1);
+});
+
 test.serial('MIGRATE sends a filter in chunks if the target needs that', async (t) => {
   const [source, target] = [await filled(t), await emptyTarget(t)];
   t.is(await source.ask('MIGRATE', '127.0.0.1', target.port, '', 0, 60_000, 'COPY', 'KEYS', ...KEYS), 'OK');
@@ -151,6 +173,30 @@ test.serial('follow replays the commands of RedisBloom', async (t) => {
   await source.write('CMS.INITBYPROB c 0.1 0.07', 'CMS.INCRBY c z 5', 'CMS.MERGE a 2 b c');
   t.is(await run.end(), 0, run.output);
   t.deepEqual(await target.client.call('CMS.QUERY', 'a', 'z'), [5]);
+  t.true((await runVerify(source.storeUrl, target.port)).isSame);
+});
+
+test.serial('follow reads a filter again if the cluster rejects one item of a command', async (t) => {
+  const [source, target] = [await ModuleMaster.start(t), await emptyTarget(t)];
+  const run = new FollowRun(t, source.url, target.port);
+  await source.write('BF.RESERVE f 0.01 1 NONSCALING');
+  await run.until(/nothing behind/);
+  // Only the source gets room, as if the next layer were too large for the cluster.
+  const store = await connectEmptied(t, Number(new URL(source.storeUrl).port));
+  await store.call('BF.RESERVE', 'f', 0.01, 10);
+  await source.write('BF.MADD f a b c');
+  t.is(await run.end(), 0, run.output);
+  t.deepEqual(await target.client.call('BF.MEXISTS', 'f', 'a', 'b', 'c'), [1, 1, 1]);
+});
+
+test.serial('follow reads a key instead of replaying a command that is too long for the cluster', async (t) => {
+  const [source, target] = [await ModuleMaster.start(t), await emptyTarget(t)];
+  const run = new FollowRun(t, source.url, target.port);
+  await source.write('BF.RESERVE f 0.01 4000000');
+  await run.until(/nothing behind/);
+  await source.write(`BF.LOADCHUNK f ${5 * MIB + 1} ${randomBytes(2.5 * MIB).toString('hex')}`);
+  t.is(await run.end(), 0, run.output);
+  t.deepEqual(source.dumped, ['f']);
   t.true((await runVerify(source.storeUrl, target.port)).isSame);
 });
 
