@@ -22,9 +22,12 @@ export class KnownHeads {
 
   constructor(private readonly elements: Pick<Elements, 'isFollowed'>) {}
 
-  keep({ address, changed, headerValue, loader, source }: ManyRows): void {
-    if (loader.headNames === undefined || !source.isLocal) return;
-    this.#heads.set(address.name, { names: loader.headNames, header: headerValue, changed });
+  /** Call for a collection that does not stay loaded. */
+  keep(rows: ManyRows): void {
+    const { address, changed, headerValue, loader, source } = rows;
+    const names = loader.isByName ? loader.headNames : loadedHead(rows);
+    if (names === undefined || !source.isLocal) return;
+    this.#heads.set(address.name, { names, header: headerValue, changed });
     if (this.#heads.size > KNOWN_HEADS_MAX) this.#heads.delete(this.#heads.keys().next().value ?? '');
   }
 
@@ -37,4 +40,15 @@ export class KnownHeads {
     for (const name of known.changed.names) if (name < FIRST_PAGE_NAME) known.names.add(name);
     loader.headNames = known.names;
   }
+}
+
+/** Returns the names in the head of a paged collection that has become too large to stay loaded. */
+function loadedHead(rows: ManyRows): Set<string> | undefined {
+  if (!rows.isComplete || rows.type.isWorthCaching?.(rows.value) !== false) return undefined;
+  const names = new Set<string>();
+  for (const { name } of rows.each()) {
+    if (name >= FIRST_PAGE_NAME) break;
+    names.add(name);
+  }
+  return names;
 }

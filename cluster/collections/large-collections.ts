@@ -216,7 +216,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
     const { address } = rows;
     rows.isInUse = false;
     rows.log.source = NO_DOTS;
-    if (isIntact && rows.loader.isByName) this.#heads.keep(rows);
+    if (isIntact && !rows.isCacheable) this.#heads.keep(rows);
     // A collection over the limit is not cached. Commands then load only the elements that they name.
     const fits = (rows.runs?.size ?? rows.size) <= this.options.loadedElementsMax;
     if (isIntact && fits && rows.isCacheable && this.#quorum.replica.elements.isFollowed(address, rows.changed)) {
