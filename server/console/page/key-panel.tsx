@@ -6,12 +6,12 @@ import type { TypeForm } from '../../types/view/forms.js';
 import type { Copies, KeyDetails, Replica, Version } from '../api-types.js';
 import { callApi, useReloadedQuery } from './api-client.js';
 import { Card, type Column, countOf, Name, QueryResult, Quiet, Table, timeText } from './components.js';
-import { DocumentTree } from './document-tree.js';
 import { ElementDialog, type ElementTask } from './element-dialog.js';
 import { ElementTable, Properties } from './element-table.js';
 import { KeyDialog, KeySummary, type KeyTask } from './key-dialog.js';
 import { Groups } from './queues-view.js';
 import { letterOf, Siblings } from './siblings.js';
+import { ValueTree } from './value-tree.js';
 
 const ROLES: Readonly<Record<string, string>> = {
   primary: 'replica',
@@ -91,7 +91,7 @@ export function KeyPanel({ named, types, changes, changed }: Props) {
                 {key.type === 'string' && (
                   <Siblings named={named} view={key} start={start} written={() => done('Your value was saved.')} />
                 )}
-                {form?.isTree && <DocumentTree named={named} type={key.type} reloads={key.reloads} start={start} />}
+                {form?.isTree && <ValueTree named={named} type={key.type} reloads={key.reloads} start={start} />}
                 {form && key.properties.length > 0 && <Properties of={key.properties} form={form} start={start} />}
                 {form && key.type !== 'string' && key.length !== null && (
                   <ElementTable

@@ -1,7 +1,7 @@
 /**
- * Splits compact text in JSON format into tree nodes, one level at a time. It does not convert values, so
- * numbers and member order stay as stored. The text is a latin1 byte string and may be truncated. Used by the browser
- * code.
+ * Splits the text that a view with `isTree` provides into nodes, one level at a time. It does not convert values, so
+ * numbers and member order stay as stored. The text is in compact JSON notation, is a latin1 byte string, and may be
+ * truncated. Used by the browser code.
  */
 import type { Excerpt } from '../types/view/forms.js';
 import { ELEMENT_BYTES_MAX } from '../types/view/limits.js';

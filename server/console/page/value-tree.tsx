@@ -1,16 +1,16 @@
-/** Shows JSON text as a tree. A branch is split into its children only while it is expanded. */
+/** Shows a value of any type with `isTree`. A branch is split into its children only while it is expanded. */
 import { useMemo, useState } from 'preact/hooks';
 import type { NamedKey } from '../../monitoring/cluster/report-fields.js';
 import { bytesText } from '../../monitoring/status/format.js';
 import { visibleJson } from '../../types/view/escaping.js';
 import type { Excerpt } from '../../types/view/forms.js';
-import { childrenOf, type Label, rootOf, type Span, type TreeNode } from '../json-tree.js';
+import { childrenOf, type Label, rootOf, type Span, type TreeNode } from '../tree-nodes.js';
 import { callApi, useReloadedQuery } from './api-client.js';
 import { countOf, QueryResult, Quiet } from './components.js';
 import type { ElementTask, StartTask } from './element-dialog.js';
 import { IconButton } from './icon-button.js';
 
-/** The shown document. Without `start`, it is read-only. */
+/** The shown value. Without `start`, it is read-only. */
 interface Shown extends Excerpt {
   readonly version: string | null;
   readonly start: StartTask | undefined;
@@ -19,25 +19,25 @@ interface Shown extends Excerpt {
 /** The labels from the root to a node. */
 type Path = readonly NonNullable<Label>[];
 
-export function DocumentTree(props: { named: NamedKey; type: string; reloads: number; start: StartTask | undefined }) {
+export function ValueTree(props: { named: NamedKey; type: string; reloads: number; start: StartTask | undefined }) {
   const { named, type, reloads, start } = props;
   const query = useReloadedQuery(() => callApi('document', { ...named, type }), [type], reloads);
   return (
     <div aria-busy={query.isLoading}>
       <QueryResult query={query}>
-        {(json) => (json.length === 0 ? <Quiet>There is no such key.</Quiet> : <Tree json={{ ...json, start }} />)}
+        {(shown) => (shown.length === 0 ? <Quiet>There is no such key.</Quiet> : <Tree shown={{ ...shown, start }} />)}
       </QueryResult>
     </div>
   );
 }
 
-function Tree({ json }: { json: Shown }) {
-  const { bytes, length } = json;
+function Tree({ shown }: { shown: Shown }) {
+  const { bytes, length } = shown;
   const root = useMemo(() => rootOf({ bytes, length }), [bytes, length]);
   return (
     <>
       <div class="tree">
-        <Row json={json} node={root} parent={[]} startsOpen={true} />
+        <Row shown={shown} node={root} parent={[]} startsOpen={true} />
       </div>
       {bytes.length < length && (
         <Quiet>
@@ -48,15 +48,15 @@ function Tree({ json }: { json: Shown }) {
   );
 }
 
-function Row(props: { json: Shown; node: TreeNode; parent: Path; startsOpen?: boolean }) {
-  const { json, node, parent, startsOpen = false } = props;
+function Row(props: { shown: Shown; node: TreeNode; parent: Path; startsOpen?: boolean }) {
+  const { shown, node, parent, startsOpen = false } = props;
   const path = node.kind === 'range' || node.label === undefined ? parent : [...parent, node.label];
   const [isOpen, setOpen] = useState(startsOpen);
   if (node.kind === 'scalar' || node.span.count === 0) {
     return (
       <div class="leaf">
         <Caption node={node} />
-        <Actions json={json} node={node} path={path} />
+        <Actions shown={shown} node={node} path={path} />
       </div>
     );
   }
@@ -64,27 +64,27 @@ function Row(props: { json: Shown; node: TreeNode; parent: Path; startsOpen?: bo
     <details open={isOpen} onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
       <summary>
         <Caption node={node} />
-        <Actions json={json} node={node} path={path} />
+        <Actions shown={shown} node={node} path={path} />
       </summary>
-      {isOpen && <Children json={json} span={node.span} path={path} />}
+      {isOpen && <Children shown={shown} span={node.span} path={path} />}
     </details>
   );
 }
 
-function Children({ json, span, path }: { json: Shown; span: Span; path: Path }) {
-  const nodes = useMemo(() => childrenOf(json.bytes, span), [json.bytes, span]);
+function Children({ shown, span, path }: { shown: Shown; span: Span; path: Path }) {
+  const nodes = useMemo(() => childrenOf(shown.bytes, span), [shown.bytes, span]);
   return (
     <ul>
       {nodes.map((node) => (
         <li>
-          <Row json={json} node={node} parent={path} />
+          <Row shown={shown} node={node} parent={path} />
         </li>
       ))}
     </ul>
   );
 }
 
-function Actions({ json: { version, start }, node, path }: { json: Shown; node: TreeNode; path: Path }) {
+function Actions({ shown: { version, start }, node, path }: { shown: Shown; node: TreeNode; path: Path }) {
   const hasTruncatedName = path.some((label) => typeof label !== 'number' && label.bytes.length < label.length);
   if (start === undefined || node.kind === 'range' || node.isTruncated || hasTruncatedName) return null;
   const steps = path.map((label) => (typeof label === 'number' ? String(label) : label.bytes));
@@ -115,7 +115,7 @@ function Caption({ node }: { node: TreeNode }) {
   return (
     <>
       <LabelText of={node.label} />
-      {node.kind === 'scalar' ? <JsonText of={node.text} /> : <Size of={node.span} />}
+      {node.kind === 'scalar' ? <Literal of={node.text} /> : <Size of={node.span} />}
       {node.isTruncated && <span class="tag poor">truncated</span>}
     </>
   );
@@ -126,7 +126,7 @@ function LabelText({ of: label }: { of: Label }) {
   if (typeof label === 'number') return <span class="written quiet">{label}: </span>;
   return (
     <span class="written member">
-      <JsonText of={label} />:{' '}
+      <Literal of={label} />:{' '}
     </span>
   );
 }
@@ -142,7 +142,7 @@ function Size({ of: { isObject, count } }: { of: Span }) {
   );
 }
 
-function JsonText({ of: { bytes, length } }: { of: Excerpt }) {
+function Literal({ of: { bytes, length } }: { of: Excerpt }) {
   return (
     <>
       <bdi class="written">{visibleJson(bytes)}</bdi>

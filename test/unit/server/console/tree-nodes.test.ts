@@ -1,7 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { childrenOf, rootOf, type TreeNode } from '../../../../server/console/json-tree.js';
 import { TREE_CHILDREN_MAX } from '../../../../server/console/limits.js';
+import { childrenOf, rootOf, type TreeNode } from '../../../../server/console/tree-nodes.js';
 import { bytesOfText, visibleJson } from '../../../../server/types/view/escaping.js';
 import { ELEMENT_BYTES_MAX } from '../../../../server/types/view/limits.js';
 
