@@ -9,6 +9,7 @@ import {
   growthOf,
   isValidLayer,
   type Layer,
+  layersRefusal,
   optionsOf,
   optionsRefusal,
   sizeRefusal,
@@ -59,5 +60,7 @@ export function decodeHeader(header: Buffer): Chain | string {
     if (layers.length > 0 && layerId(layers[layers.length - 1]) >= layerId(layer)) return BAD_DATA;
     layers.push(layer);
   }
+  const refusal = layersRefusal(layers);
+  if (refusal !== undefined) return `ERR could not create filter: it would have ${refusal}`;
   return sumOf(layers, ({ items }) => items) === long(0) ? { ...growth, layers } : BAD_DATA;
 }

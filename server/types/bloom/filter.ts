@@ -7,8 +7,18 @@ import { collectionType } from '../../datatypes/key-type.js';
 import { Paged } from '../../datatypes/paged.js';
 import { eachOf } from '../../datatypes/work.js';
 import type { ItemHash } from './item-hash.js';
-import { firstShape, type Growth, nextShape, type Reservation, type Shape, sizeRefusal, sumOf } from './layer.js';
-import { LAYERS_MAX, PAGE_BYTES, SELECTED_BYTES_MAX } from './limits.js';
+import {
+  firstShape,
+  type Growth,
+  layersRefusal,
+  nextShape,
+  type Reservation,
+  type Shape,
+  selectedBytes,
+  sizeRefusal,
+  sumOf,
+} from './layer.js';
+import { PAGE_BYTES, SELECTED_BYTES_MAX } from './limits.js';
 import { chainOf, countName, emptyLayer, isBloomElement, pageName, type StoredLayer } from './names.js';
 
 export const BLOOM = collectionType(BLOOM_TYPE, (elements, log) => new Paged(elements, log), isBloomElement);
@@ -50,8 +60,7 @@ export class Filter {
 
   /** Returns an error if that many items could select more pages than a command may hold in memory. */
   refusalOf(items: number): string | undefined {
-    const bytes = sumOf(this.layers, ({ bits, hashes }) => Math.min(bits / 8, items * hashes * PAGE_BYTES));
-    if (items === 1 || bytes <= SELECTED_BYTES_MAX) return undefined;
+    if (items === 1 || selectedBytes(this.layers, items) <= SELECTED_BYTES_MAX) return undefined;
     const itemsMax = Math.floor(SELECTED_BYTES_MAX / PAGE_BYTES / sumOf(this.layers, ({ hashes }) => hashes));
     return `ERR too many items for a filter of this size: send at most ${Math.max(1, itemsMax)} in one command`;
   }
@@ -122,7 +131,7 @@ export class Filter {
     const { growth, layers } = this;
     if (!growth.isScaling) return 'ERR non scaling filter is full';
     const shape = nextShape(layers[layers.length - 1], growth);
-    const refusal = layers.length >= LAYERS_MAX ? `more than ${LAYERS_MAX} layers` : sizeRefusal(shape);
+    const refusal = sizeRefusal(shape) ?? layersRefusal([...layers, shape]);
     return refusal === undefined ? this.#addLayer(shape) : `ERR the filter is full: growing would give it ${refusal}`;
   }
 

@@ -1,5 +1,13 @@
 /** The sizes of a filter's layers, which equal RedisBloom's. Pure. */
-import { HASHES_MAX, ITEMS_MAX, LAYER_BYTES_MAX, LAYERS_MAX } from './limits.js';
+import {
+  HASHES_MAX,
+  ITEM_HASHES_MAX,
+  ITEMS_MAX,
+  LAYER_BYTES_MAX,
+  LAYERS_MAX,
+  PAGE_BYTES,
+  SELECTED_BYTES_MAX,
+} from './limits.js';
 
 export interface Shape {
   readonly capacity: number;
@@ -58,6 +66,19 @@ export function sizeRefusal({ bits, errorRate }: Shape): string | undefined {
   return bits > 8 * LAYER_BYTES_MAX
     ? `a layer of ${bits / 8} bytes; at most ${LAYER_BYTES_MAX} are allowed`
     : undefined;
+}
+
+/** The most that this many items can select. */
+export function selectedBytes(layers: readonly Shape[], items: number): number {
+  return sumOf(layers, ({ bits, hashes }) => Math.min(bits / 8, items * hashes * PAGE_BYTES));
+}
+
+/** Returns why the layers cannot form a filter, if a single item would be too much work. */
+export function layersRefusal(layers: readonly Shape[]): string | undefined {
+  if (layers.length > LAYERS_MAX) return `more than ${LAYERS_MAX} layers`;
+  if (sumOf(layers, ({ hashes }) => hashes) > ITEM_HASHES_MAX) return `more than ${ITEM_HASHES_MAX} hash functions`;
+  if (selectedBytes(layers, 1) <= SELECTED_BYTES_MAX) return undefined;
+  return `so many layers that one item selects more than ${SELECTED_BYTES_MAX} bytes`;
 }
 
 function isBetween(value: number, min: number, max: number): boolean {

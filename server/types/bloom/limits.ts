@@ -6,6 +6,8 @@ export const LAYER_BYTES_MAX = 2 ** 31;
 export const LAYERS_MAX = 4096;
 /** The smallest error rate needs 1,075. */
 export const HASHES_MAX = 2048;
+/** Those of all layers together. Halving the error rate with each layer gives fewer than 600,000. */
+export const ITEM_HASHES_MAX = 2 ** 20;
 /** The largest capacity or number of items of a layer. */
 export const ITEMS_MAX = 2 ** 40;
 /** As in RedisBloom. */

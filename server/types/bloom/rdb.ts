@@ -17,6 +17,7 @@ import {
   firstShape,
   growthOf,
   isValidLayer,
+  layersRefusal,
   optionsOf,
   optionsRefusal,
   type Shape,
@@ -52,11 +53,13 @@ function* read(parts: ModuleReader): Generator<Element | undefined, void> {
   refuse(optionsRefusal(options));
   const growth = growthOf(options, expansion, count);
   check(growth !== undefined);
+  const shapes: Shape[] = [];
   let [sum, lastId] = [0, ''];
   for (let at = 0; at < count; at++) {
     const shape = readShape(parts);
     const id = layerId(shape);
     check(id > lastId);
+    shapes.push(shape);
     yield* parts.sparse(shape.bits / 8, PAGE_BYTES, (offset, bytes) =>
       newElement(pageName(id, offset / PAGE_BYTES), bytes),
     );
@@ -66,6 +69,7 @@ function* read(parts: ModuleReader): Generator<Element | undefined, void> {
     [sum, lastId] = [sum + items, id];
   }
   check(sum === total);
+  refuse(layersRefusal(shapes));
 }
 
 /** Stands in while only pages of a filter have arrived, because Redis rejects a filter without layers. */

@@ -3,7 +3,12 @@ import { setTimeout } from 'node:timers/promises';
 import test from 'ava';
 import fc from 'fast-check';
 import { Redis } from 'ioredis';
+import { ModuleWriter } from '../../../../../server/datatypes/rdb/module-parts.js';
 import { appendFooter, stripFooter } from '../../../../../server/datatypes/rdb/payload.js';
+import { PayloadWriter } from '../../../../../server/datatypes/rdb/payload-writer.js';
+import { SparseString } from '../../../../../server/datatypes/rdb/sparse-string.js';
+import { encodeHeader } from '../../../../../server/types/bloom/chunk-header.js';
+import { DEFAULT_RESERVATION, firstShape } from '../../../../../server/types/bloom/layer.js';
 import { LiveServer } from '../../commands/live-server.js';
 
 const servers = await LiveServer.startCluster(4, { n: 3, r: 2, w: 2, loginDelayMaxMs: 0 });
@@ -155,4 +160,32 @@ test.serial('a command whose items select too many pages is refused, and changes
   const growing = ['CAPACITY', 100, 'ERROR', '1e-300', 'EXPANSION', 32_768, 'ITEMS', ...items(1_000)];
   t.regex(String(await call('BF.INSERT', 'growing', ...growing)), /^ERR too many items/);
   t.is(await call('EXISTS', 'growing'), 0);
+});
+
+test.serial('a header or payload is refused if a single item would be too much work', async (t) => {
+  const shape = firstShape({ ...DEFAULT_RESERVATION, errorRate: 1e-300 });
+  for (const [count, bits, refusal] of [
+    [300, 2 ** 23, /one item selects more than 268435456 bytes$/],
+    [2_000, 64, /more than 1048576 hash functions$/],
+  ] as const) {
+    const layers = Array.from({ length: count }, (_, at) => ({ ...shape, capacity: at + 1, bits, items: 0 }));
+    t.regex(String(await call('BF.LOADCHUNK', 'deep', 1, encodeHeader({ ...DEFAULT_RESERVATION, layers }))), refusal);
+    const to = new ModuleWriter(new PayloadWriter());
+    to.begin({ name: 'MBbloom--', version: 4 });
+    for (const field of [0, count, 5, 2]) to.unsigned(field);
+    for (const { capacity, errorRate, hashes, bitsPerItem } of layers) {
+      to.unsigned(capacity);
+      to.double(errorRate);
+      to.unsigned(hashes);
+      to.double(bitsPerItem);
+      for (const field of [bits, 0]) to.unsigned(field);
+      const zeros = new SparseString();
+      zeros.begin(to, bits / 8);
+      zeros.end(to);
+      to.unsigned(0);
+    }
+    to.end();
+    t.regex(String(await call('RESTORE', 'deep', 0, appendFooter(to.payload.pieces))), refusal);
+    t.is(await call('EXISTS', 'deep'), 0);
+  }
 });
