@@ -113,6 +113,8 @@ export interface KeyCommand {
   readonly visitsAll: boolean;
   /** Whether its need is an `OrderNeed`. */
   readonly readsOrder?: boolean | undefined;
+  /** Whether its need is of the kind `pages`. */
+  readonly selectsPages?: boolean | undefined;
   /** Set for the pop of a blocking command. The key's leader then passes `mayTake` to `run`. */
   readonly turn?: PopTurn | undefined;
   need(): Need;

@@ -67,6 +67,8 @@ interface Undo {
   readonly length: number;
   /** The size of the written values, which stay in memory until the batch ends. */
   readonly bytes: number;
+  /** See `SizeGuard.pageBytes`. */
+  readonly pageBytes: number;
   /** The time of the job that wrote. */
   readonly nowMs: number;
 }
@@ -271,9 +273,9 @@ export class Batch {
   }
 
   rollback(savepoint: number): void {
-    for (const { slot, object, oneRow, live, length, bytes } of this.#undo.splice(savepoint).reverse()) {
+    for (const { slot, object, oneRow, live, length, bytes, pageBytes } of this.#undo.splice(savepoint).reverse()) {
       this.guard.valueBytes -= bytes;
-      if (live !== undefined) this.guard.elementBytes -= bytes;
+      this.guard.pageBytes -= pageBytes;
       live?.rollback(length);
       if (live instanceof OneRow) live.deferred = undefined;
       slot.object = object;
@@ -285,10 +287,11 @@ export class Batch {
    * Adds an undo entry. Call it before changing a slot, or after a command has extended the log of `live` beyond
    * `length`.
    */
-  logWrite(slot: Slot, live?: LiveValue, length = 0, bytes = live?.log.bytesSince(length) ?? 0): void {
+  logWrite(slot: Slot, live?: LiveValue, length = 0, bytes = live?.log.bytesSince(length) ?? 0, pageBytes = 0): void {
     this.guard.valueBytes += bytes;
-    if (live !== undefined) this.guard.elementBytes += bytes;
-    this.#undo.push({ slot, object: slot.object, oneRow: slot.oneRow, live, length, bytes, nowMs: slot.nowMs });
+    this.guard.pageBytes += pageBytes;
+    const { object, oneRow, nowMs } = slot;
+    this.#undo.push({ slot, object, oneRow, live, length, bytes, pageBytes, nowMs });
   }
 
   /** Encodes the pending writes of a decoded one-row value into the slot's object. */

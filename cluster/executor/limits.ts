@@ -21,8 +21,10 @@ export const TICK_ATOMIC_WRITES_MAX = (GROUP_ROWS_MAX * 3) / 4;
 export const TRANSACTION_KEYS_MAX = 2 ** 20;
 /** A batch with more than `SHARED_KEYS_MAX` keys checks the free memory once in this many accesses. */
 export const ACCESSES_PER_MEMORY_CHECK = 1_024;
-/** Any batch does so as its written elements grow, because short commands can write whole pages. */
-export const ELEMENT_BYTES_CHECKED = { from: 512 * 1024 * 1024, every: 16 * 1024 * 1024 } as const;
+/** The estimated memory of a page that a batch writes or must load, however small its value is. */
+export const PAGE_COST_BYTES = { written: 1_024, missed: 256 } as const;
+/** Any batch checks the free memory as that cost grows. A single command stays below `from`. */
+export const PAGE_BYTES_CHECKED = { from: 384 * 1024 * 1024, every: 16 * 1024 * 1024 } as const;
 /** Programs share a batch only if they declare at most this many keys together. */
 export const SHARED_KEYS_MAX = 10_000;
 /** Work that proceeds in short steps lets other requests run after this long. */

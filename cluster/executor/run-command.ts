@@ -13,6 +13,7 @@ import { typeRowOf } from '../versioning/collection.js';
 import { COLLECTION } from '../versioning/kinds.js';
 import { vacantHeader } from '../versioning/merging/header-write.js';
 import { isKnownEmpty, mayDelete, mayDeleteAfterRead } from './empty-collections.js';
+import { PAGE_COST_BYTES } from './limits.js';
 import { mayRemove, NEEDS_CLOCK, type OpeningRun, openValue } from './open-value.js';
 import type { Slot } from './slot.js';
 
@@ -44,8 +45,8 @@ function runOnValue(run: CommandRun, slot: Slot, live: LiveValue | undefined, co
   try {
     const reply = command.run(live, slot);
     return Buffer.isBuffer(reply)
-      ? finishCommand(run, slot, live, length, reply)
-      : runInSteps(run, slot, live, length, reply);
+      ? finishCommand(run, slot, command, live, length, reply)
+      : runInSteps(run, slot, command, live, length, reply);
   } catch (thrown) {
     return handleGap(run, slot, live, length, thrown);
   }
@@ -86,6 +87,7 @@ function removeEmpty(run: CommandRun, slot: Slot): boolean {
 function* runInSteps(
   run: CommandRun,
   slot: Slot,
+  command: KeyCommand,
   live: LiveValue | undefined,
   length: number,
   work: Work<Buffer>,
@@ -93,7 +95,7 @@ function* runInSteps(
   // Add the undo entry first, because the job may be abandoned at any yield.
   if (live !== undefined) run.batch.logWrite(slot, live, length);
   try {
-    return finishCommand(run, slot, live, length, yield* work);
+    return finishCommand(run, slot, command, live, length, yield* work);
   } catch (thrown) {
     return handleGap(run, slot, live, length, thrown);
   }
@@ -118,6 +120,7 @@ function handleGap(
 function finishCommand(
   run: CommandRun,
   slot: Slot,
+  command: KeyCommand,
   live: LiveValue | undefined,
   length: number,
   reply: Buffer,
@@ -129,11 +132,13 @@ function finishCommand(
       run.recordNeed(slot, { kind: 'order', names: [], blocks }, false);
   if (live instanceof ManyRows && live.loader.missed !== undefined) {
     run.recordNeed(slot, { kind: 'pages', names: [...live.loader.missed] }, false);
+    batch.guard.pageBytes += live.loader.missed.size * PAGE_COST_BYTES.missed;
     live.loader.missed = undefined;
   }
   const staysLive = live.type.name !== undefined && !live.isMissing;
   if (live.log.length > length) {
-    batch.logWrite(slot, live, length);
+    const pages = command.selectsPages === true ? live.log.length - length : 0;
+    batch.logWrite(slot, live, length, live.log.bytesSince(length), pages * PAGE_COST_BYTES.written);
     if (!run.mayWrite(slot)) return undefined;
   }
   let failure: Failure | undefined;

@@ -1,7 +1,7 @@
 /** Stops a batch before it has too many keys, or exhausts the memory of the process. */
 
 import type { Failure } from '../failure.js';
-import { ACCESSES_PER_MEMORY_CHECK, ELEMENT_BYTES_CHECKED, SHARED_KEYS_MAX, TRANSACTION_KEYS_MAX } from './limits.js';
+import { ACCESSES_PER_MEMORY_CHECK, PAGE_BYTES_CHECKED, SHARED_KEYS_MAX, TRANSACTION_KEYS_MAX } from './limits.js';
 
 export const TOO_MANY_KEYS: Failure = {
   code: 'Refused',
@@ -12,18 +12,22 @@ export const NO_MEMORY_FOR_KEYS: Failure = {
   reason: "the keys and values of the script or transaction do not fit in this node's heap",
 };
 /** Unlike `NO_MEMORY_FOR_KEYS`, it never makes a transaction run without atomicity. */
-export const NO_MEMORY_FOR_WRITES: Failure = {
+export const NO_MEMORY_FOR_PAGES: Extract<Failure, { code: 'Refused' }> = {
   code: 'Refused',
-  reason: "the writes of the script or transaction do not fit in this node's heap",
+  reason: "the elements that the script or transaction selects do not fit in this node's heap",
 };
 
 export class SizeGuard {
   /** The size of the values that the batch has read or written. They are outside the heap, but count against it. */
   valueBytes = 0;
-  /** The part of them that are written elements. Rollback logs keep every version until the commit. */
-  elementBytes = 0;
+  /**
+   * The cost of the pages that commands have selected (`PAGE_COST_BYTES`). The size of the request does not bound it,
+   * and rollback logs keep every version until the commit.
+   */
+  pageBytes = 0;
   #accesses = 0;
-  #nextCheckBytes: number = ELEMENT_BYTES_CHECKED.from;
+  /** `pageBytes` at the last check. It falls again when a run is rolled back. */
+  #checkedBytes = 0;
 
   constructor(private readonly freeHeapBytes: () => number) {}
 
@@ -31,9 +35,12 @@ export class SizeGuard {
    * HOT PATH. Call it for each access to a key. Returns the reason why a batch of `keyCount` keys must stop, if any.
    */
   refusal(keyCount: number): Failure | undefined {
-    if (this.elementBytes > this.#nextCheckBytes) {
-      if (this.valueBytes > this.freeHeapBytes()) return NO_MEMORY_FOR_WRITES;
-      this.#nextCheckBytes = this.elementBytes + ELEMENT_BYTES_CHECKED.every;
+    if (
+      this.pageBytes > PAGE_BYTES_CHECKED.from &&
+      Math.abs(this.pageBytes - this.#checkedBytes) > PAGE_BYTES_CHECKED.every
+    ) {
+      if (this.pageBytes > this.freeHeapBytes()) return NO_MEMORY_FOR_PAGES;
+      this.#checkedBytes = this.pageBytes;
     }
     if (keyCount <= SHARED_KEYS_MAX) return undefined;
     if (keyCount > TRANSACTION_KEYS_MAX) return TOO_MANY_KEYS;

@@ -5,6 +5,7 @@ import { tryDecode } from '../bytes/byte-fields.js';
 import type { CommandRequest } from '../collections/key-command.js';
 import { indexRetryMs } from '../collections/scores/limits.js';
 import type { CommandDone } from '../executor/keys.js';
+import { NO_MEMORY_FOR_PAGES } from '../executor/size-guard.js';
 import type { Failure } from '../failure.js';
 import { isTransientRefusal, noQuorum } from '../quorum/key-placement.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
@@ -27,6 +28,10 @@ export interface ClientCommand {
   readonly request: CommandRequest;
   readonly onlyReads: boolean;
   readonly answered: CommandDone;
+}
+
+function lacksMemory(failure: Failure | undefined): boolean {
+  return failure?.code === 'Refused' && failure.reason === NO_MEMORY_FOR_PAGES.reason;
 }
 
 export class CommandsRequest extends LeaderRequest {
@@ -86,6 +91,7 @@ export class CommandsRequest extends LeaderRequest {
   protected ended({ failure, previous: encoded }: Pick<ForwardedReply, 'failure' | 'previous'>): void {
     if (failure?.code === 'KeyBusy' && this.#tryResend(this.#commands)) return;
     if (failure?.code === 'IndexBuilding') this.#retryForIndex();
+    else if (this.#commands.length > 1 && lacksMemory(failure)) this.#sendSingly(0);
     else if (encoded === undefined) this.#reply(failure, this.#replies);
     else if (this.repliedBy !== undefined && isReplyHandle(encoded)) void this.#fetch(encoded, this.repliedBy);
     else {
@@ -131,6 +137,12 @@ export class CommandsRequest extends LeaderRequest {
   #retryForIndex(): void {
     const next = this.#successor(this.#commands);
     this.node.quorum.world.timers.after(indexRetryMs(next.#indexRetries++), () => next.start());
+  }
+
+  /** The commands are no transaction, so they must not fail because they are too large together. */
+  #sendSingly(at: number): void {
+    const next = at + 1 < this.#commands.length ? () => this.#sendSingly(at + 1) : this.#onEnd;
+    new CommandsRequest(this.transport, this.address, [this.#commands[at]], next).start();
   }
 
   #tryResend(commands: readonly ClientCommand[]): boolean {

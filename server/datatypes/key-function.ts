@@ -97,6 +97,7 @@ export interface NamedFunction extends KeyFunction {
   readonly needs: NeededElements;
   readonly visitsAll: boolean;
   readonly readsOrder: boolean;
+  readonly selectsPages: boolean;
 }
 
 export function namedFunction(name: string, fn: KeyFunction): NamedFunction {
@@ -110,6 +111,7 @@ export function namedFunction(name: string, fn: KeyFunction): NamedFunction {
     name,
     visitsAll: needs.kind === 'any',
     readsOrder: needs.kind === 'order',
+    selectsPages: needs.kind === 'pages',
   };
 }
 
@@ -146,6 +148,10 @@ export class KeyRequest implements KeyCommand {
 
   get readsOrder(): boolean {
     return this.fn.readsOrder;
+  }
+
+  get selectsPages(): boolean {
+    return this.fn.selectsPages;
   }
 
   requesting(requested: number): KeyRequest {

@@ -1,8 +1,8 @@
 import test from 'ava';
-import { ELEMENT_BYTES_CHECKED, SHARED_KEYS_MAX, TRANSACTION_KEYS_MAX } from '../../../../cluster/executor/limits.js';
+import { PAGE_BYTES_CHECKED, SHARED_KEYS_MAX, TRANSACTION_KEYS_MAX } from '../../../../cluster/executor/limits.js';
 import {
   NO_MEMORY_FOR_KEYS,
-  NO_MEMORY_FOR_WRITES,
+  NO_MEMORY_FOR_PAGES,
   SizeGuard,
   TOO_MANY_KEYS,
 } from '../../../../cluster/executor/size-guard.js';
@@ -20,11 +20,11 @@ test('only a large batch is stopped when its values exceed the free heap', (t) =
   t.is(guard.refusal(SHARED_KEYS_MAX + 1), NO_MEMORY_FOR_KEYS);
 });
 
-test('a batch of one key is stopped when its written elements outgrow the free heap', (t) => {
-  const { from, every } = ELEMENT_BYTES_CHECKED;
+test('a batch of one key is stopped when its pages outgrow the free heap', (t) => {
+  const { from, every } = PAGE_BYTES_CHECKED;
   const guard = new SizeGuard(() => from + every);
-  guard.valueBytes = guard.elementBytes = from + 1;
+  guard.pageBytes = from + 1;
   t.is(guard.refusal(1), undefined);
-  guard.valueBytes = guard.elementBytes = from + 2 * every;
-  t.is(guard.refusal(1), NO_MEMORY_FOR_WRITES);
+  guard.pageBytes = from + 2 * every;
+  t.is(guard.refusal(1), NO_MEMORY_FOR_PAGES);
 });

@@ -47,7 +47,7 @@ const log: Log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
 
 type NodeOverrides = Pick<
   NodeOptions,
-  'loadedBytesMax' | 'loadedElementsMax' | 'smallElementsMax' | 'site' | 'thresholds'
+  'loadedBytesMax' | 'loadedElementsMax' | 'smallElementsMax' | 'freeHeapBytes' | 'site' | 'thresholds'
 >;
 
 export class LiveServer {

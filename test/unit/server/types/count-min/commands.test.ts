@@ -217,3 +217,25 @@ test.serial('permissions cover the category and all keys of a merge', async (t) 
     'ACL DRYRUN reader CMS.INCRBY key item 1': /no permissions to run/,
   });
 });
+
+test.serial('commands whose cells outgrow the heap together are refused only in a transaction', async (t) => {
+  const servers = await LiveServer.startCluster(2, { n: 1, r: 1, w: 1 }, { freeHeapBytes: () => 0 });
+  const clients = servers.map(({ port }) => new Redis(port, '127.0.0.1', { protocol: 2 }));
+  t.teardown(async () => {
+    for (const client of clients) client.disconnect();
+    await Promise.all(servers.map((server) => server.stop()));
+  });
+  await ask(clients[0], 'CMS.INITBYDIM', 'deep', 1, 1_024);
+  const increments = Array.from({ length: 200 }, () => ['a', 1]).flat();
+  let count = 0;
+  for (const client of clients) {
+    const twice = client.multi();
+    for (let done = 0; done < 2; done++) twice.call('CMS.INCRBY', 'deep', ...increments);
+    await t.throwsAsync(twice.exec(), { message: /do not fit in this node's heap/ });
+    const pipelined = Array.from({ length: 3 }, () => ask(client, 'CMS.INCRBY', 'deep', ...increments));
+    for (const reply of await Promise.all(pipelined)) {
+      count += 200;
+      t.is((reply as number[]).at(-1), count);
+    }
+  }
+});
