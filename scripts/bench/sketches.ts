@@ -3,14 +3,11 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import type { Redis } from 'ioredis';
 import { integer, text } from '../harness/flags.js';
-import { waitForIdle } from '../harness/processes/wait-for-idle.js';
 import { defineScript, progress, ScriptError } from '../harness/script.js';
 import { textTable } from '../harness/text-table.js';
-import { range } from './apps/programs/life.js';
 import { workingTree } from './apps/targets.js';
 import { inLanes, type Load } from './collections/loads.js';
 import { measureRounds, prepareSeries, type Series } from './collections/series.js';
-import { median } from './throughput/median.js';
 
 const KEY = 'key';
 const MB = 1_000_000;
@@ -19,41 +16,41 @@ const ERROR_RATE = 0.01;
 const BITS_PER_ITEM = 11.028;
 const CHUNK_BYTES = 1024 * 1024;
 const SKETCH_DEPTH = 5;
-const REQUESTS_PER_ROUND = 5_000;
-const LOOKUP_ITEMS = 100;
-/** Enough lookups to have read nearly every page. */
-const LOOKUPS_PER_MB = 10;
-const QUIET = { share: 0.05, msMax: 15_000 };
+const REQUESTS_PER_ROUND = 10_000;
+/** With the rounds that warm up every load, enough additions for each replica to have cached nearly every page. */
+const LARGE_WARM_UP = 30_000;
 const RATIO_MAX = 3;
 const [SMALL, LARGE] = ['BF.ADD, 1 MB', 'BF.ADD, 100 MB'];
 
 const LOADS: readonly (readonly [string, Load])[] = [
   ['SADD', adding((item) => ['SADD', KEY, item])],
   [SMALL, adding((item) => ['BF.ADD', KEY, item], filterOf(1))],
-  [LARGE, adding((item) => ['BF.ADD', KEY, item], filterOf(100))],
+  [LARGE, adding((item) => ['BF.ADD', KEY, item], filterOf(100), LARGE_WARM_UP)],
   ['CMS.INCRBY, 2,000 × 5', adding((item) => ['CMS.INCRBY', KEY, item, 1], sketchOf(2_000))],
   ['CMS.INCRBY, 200,000 × 5', adding((item) => ['CMS.INCRBY', KEY, item, 1], sketchOf(200_000))],
 ];
 
 const FLAGS = {
   nodes: integer('the size of each cluster', 1, 99).or(3),
-  rounds: integer('rounds after the warm-up, alternating between loads; medians are shown', 1, 99).or(5),
+  rounds: integer('rounds after the warm-up', 1, 99).or(5),
   maxmemory: text('SIZE', "each node's maxmemory; the default holds the large filter").or('1gb'),
 };
 
 type Create = (client: Redis) => Promise<unknown>;
 
-function adding(commandFor: (item: string) => [string, ...(string | number)[]], create?: Create): Load {
+function adding(commandFor: (item: string) => [string, ...(string | number)[]], create?: Create, warmUp = 0): Load {
   return {
     requestsPerRound: REQUESTS_PER_ROUND,
     async prepare(clients) {
       await create?.(clients[0]);
       let sent = 0;
-      return (requests) =>
+      const run = (requests: number): Promise<void> =>
         inLanes(clients, requests, (client) => {
           const [name, ...args] = commandFor(`item:${sent++}`);
           return client.call(name, args);
         });
+      await run(warmUp);
+      return run;
     },
   };
 }
@@ -68,8 +65,6 @@ function filterOf(megabytes: number): Create {
       const chunk = Buffer.from(randomBytes(length).map((byte, at) => byte & mask[at]));
       await client.call('BF.LOADCHUNK', KEY, start + length + 1, chunk);
     }
-    for (const lookup of range(megabytes * LOOKUPS_PER_MB))
-      await client.call('BF.MEXISTS', KEY, ...range(LOOKUP_ITEMS).map((at) => `other:${lookup}:${at}`));
     const size = Number(((await client.call('BF.INFO', KEY, 'SIZE')) as unknown[]).at(-1));
     assert(Math.abs(size / bytes - 1) < 0.01, `the filter has ${size} bytes`);
   };
@@ -79,13 +74,18 @@ function sketchOf(width: number): Create {
   return (client) => client.call('CMS.INITBYDIM', KEY, width, SKETCH_DEPTH);
 }
 
+/** A median would leave out the rounds in which the store compacts. */
+function mean(values: readonly number[]): number {
+  return values.reduce((sum, value) => sum + value, 0) / values.length;
+}
+
 function report(all: readonly Series[]): void {
-  const cpuUsOf = (name: string): number => median(all.find(({ load }) => load === name)?.cpuUs ?? []);
+  const cpuUsOf = (name: string): number => mean(all.find(({ load }) => load === name)?.cpuUs ?? []);
   const rows = all.map(({ load, cpuUs, bytes }) => [
     load,
-    median(cpuUs).toFixed(0),
-    (median(cpuUs) / cpuUsOf('SADD')).toFixed(2),
-    median(bytes).toFixed(0),
+    mean(cpuUs).toFixed(0),
+    (mean(cpuUs) / cpuUsOf('SADD')).toFixed(2),
+    mean(bytes).toFixed(0),
     cpuUs.map((us) => us.toFixed(0)).join(' '),
   ]);
   console.log(textTable(['per request', 'CPU µs of all nodes', '÷ SADD', 'loopback bytes', 'each round'], rows));
@@ -98,15 +98,11 @@ function report(all: readonly Series[]): void {
 export const script = defineScript(FLAGS, async ({ nodes, rounds, maxmemory }) => {
   const all: Series[] = [];
   for (const load of LOADS) {
-    progress(`preparing ${load[0]}`);
-    all.push(...(await prepareSeries(workingTree(['--maxmemory', maxmemory]), nodes, [load])));
+    progress(load[0]);
+    const [series] = await prepareSeries(workingTree(['--maxmemory', maxmemory]), nodes, [load]);
+    await measureRounds([series], rounds);
+    await series.stop();
+    all.push(series);
   }
-  await measureRounds(all, rounds, (pids) =>
-    waitForIdle(
-      pids.map((pid) => ({ pid })),
-      QUIET.share,
-      QUIET.msMax,
-    ),
-  );
   report(all);
 });

@@ -17,14 +17,13 @@ export interface Series {
   readonly load: string;
   readonly build: string;
   readonly pids: readonly number[];
+  /** Ends the cluster, with its other loads. */
+  readonly stop: () => unknown;
   readonly requests: number;
   readonly run: (requests: number) => Promise<void>;
   readonly cpuUs: number[];
   readonly bytes: number[];
 }
-
-/** Waits for the work of these processes that follows a round. */
-type Settle = (pids: readonly number[]) => Promise<unknown>;
 
 /** Starts a cluster, and prepares the named loads on it. */
 export async function prepareSeries(
@@ -32,32 +31,32 @@ export async function prepareSeries(
   nodes: number,
   loads: readonly (readonly [string, Load])[],
 ): Promise<Series[]> {
-  const { pids, ports } = await target.start(nodes);
+  const cluster = await target.start(nodes);
+  const { pids, ports } = cluster;
   const clients = range(CONCURRENCY).map(
     (at) => new Redis(ports[at % nodes], '127.0.0.1', { maxRetriesPerRequest: null, retryStrategy: null }),
   );
+  const stop = (): unknown => {
+    for (const client of clients) client.disconnect();
+    return cluster.stop();
+  };
   const all: Series[] = [];
   for (const [load, { requestsPerRound: requests, prepare }] of loads)
-    all.push({ load, build: target.name, pids, requests, run: await prepare(clients), cpuUs: [], bytes: [] });
+    all.push({ load, build: target.name, pids, stop, requests, run: await prepare(clients), cpuUs: [], bytes: [] });
   return all;
 }
 
-export async function measureRounds(
-  all: readonly Series[],
-  rounds: number,
-  settle: Settle = () => pause(SETTLE_MS),
-): Promise<void> {
+export async function measureRounds(all: readonly Series[], rounds: number): Promise<void> {
   for (const _ of range(WARM_UP_ROUNDS)) for (const { requests, run } of all) await run(requests);
-  for (const { pids } of all) await settle(pids);
-  for (const _ of range(rounds)) for (const series of all) await measure(series, settle);
+  for (const _ of range(rounds)) for (const series of all) await measure(series);
 }
 
-async function measure({ requests, pids, run, cpuUs, bytes }: Series, settle: Settle): Promise<void> {
+async function measure({ requests, pids, run, cpuUs, bytes }: Series): Promise<void> {
   const usedUs = (): number => cpuTimeUs(pids) ?? assert.fail('the CPU time of a node is unknown');
   const sentBytes = (): number => Number(/\blo:\s*(\d+)/.exec(readFileSync('/proc/net/dev', 'utf8'))?.[1]);
   const [startUs, startBytes] = [usedUs(), sentBytes()];
   await run(requests);
-  await settle(pids);
+  await pause(SETTLE_MS);
   cpuUs.push((usedUs() - startUs) / requests);
   bytes.push((sentBytes() - startBytes) / requests);
 }
