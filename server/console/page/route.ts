@@ -12,6 +12,8 @@ export function useRoute(): Route {
   useEffect(() => {
     const follow = (): void => setHash(location.hash);
     addEventListener('hashchange', follow);
+    // An effect runs some time after the first render, and the fragment may have changed meanwhile.
+    follow();
     return () => removeEventListener('hashchange', follow);
   }, []);
   return Object.fromEntries(new URLSearchParams(hash.slice(1)));

@@ -224,6 +224,20 @@ test.serial('a change through another node is shown instead of overwritten, and 
   t.deepEqual((await other.keys('cache:*')).sort(), ['cache:7:page', 'cache:new:page', 'cache:set:page']);
 });
 
+test.serial('the page follows a link that is opened just before it listens for links', async (t) => {
+  const { address, client } = await startConsoleCluster(t, 1);
+  await client.set('early', 'its value');
+  const page = await openTab(t, browser);
+  await page.addInitScript(`
+    const listen = addEventListener;
+    addEventListener = (type, ...rest) => {
+      if (type === 'hashchange') history.replaceState(null, '', '#view=keys&key=early');
+      listen(type, ...rest);
+    };`);
+  await page.goto(`${address}#view=keys`);
+  await t.notThrowsAsync(waitForCard(page, 'early', 'its value'));
+});
+
 test.serial('a user changes only the keys that the ACL allows', async (t) => {
   const { page, other, user } = await start(t, 1);
   await other.mset('app:1', 'v', 'other:1', 'v');
