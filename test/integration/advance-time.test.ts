@@ -79,9 +79,15 @@ test.serial('keys and fields expire with their events and invalidations, as a mo
       await (size === 0 ? reader.get(key) : reader.hget(key, 'f0'));
       model.set(key, { dueHour: hour + hours, size, expiring });
     }
-    await advanceTime(0);
-    await subscriber.ping();
-    invalidated.clear();
+    // The invalidation for a write can arrive after the read that follows it, and then ends the key's tracking.
+    for (let isTracked = false; !isTracked; ) {
+      await advanceTime(0);
+      await subscriber.ping();
+      const early = [...model].filter(([key, { dueHour }]) => dueHour > hour && invalidated.has(key));
+      invalidated.clear();
+      for (const [key, { size }] of early) await (size === 0 ? reader.get(key) : reader.hget(key, 'f0'));
+      isTracked = early.length === 0;
+    }
     const before = hour;
     hour += 1 + random.below(30);
     await advanceTime((hour - before) * HOUR_MS);
