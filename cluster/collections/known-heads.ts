@@ -31,7 +31,7 @@ export class KnownHeads {
     if (this.#heads.size > KNOWN_HEADS_MAX) this.#heads.delete(this.#heads.keys().next().value ?? '');
   }
 
-  /** Passes the names on to a fresh load of the collection. Call before tracking its changes anew. */
+  /** Passes the names on to a fresh load of the collection. Call before tracking its changes again. */
   passTo({ address, headerValue, loader, source }: ManyRows): void {
     const known = source.isLocal ? this.#heads.get(address.name) : undefined;
     if (known === undefined) return;

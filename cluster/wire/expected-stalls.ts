@@ -10,7 +10,7 @@ export class ExpectedStalls {
     return Math.max(0, ...this.#sweepsLeft.keys());
   }
 
-  /** Whether work that reports its own end is under way. */
+  /** Whether work that reports its own end is in progress. */
   get hasUnfinished(): boolean {
     return this.#unfinished.length > 0;
   }

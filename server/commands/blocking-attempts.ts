@@ -131,7 +131,7 @@ export class BlockingAttempts {
 
   /**
    * Reads the keys that supply data. Resolves to undefined if all are empty, or else to a function that tells whether
-   * any of their present elements may be left. A survey costs less than finding out.
+   * any of those elements may remain. With a survey, which is cheaper, nothing is read.
    */
   async watchElements(): Promise<(() => Promise<boolean>) | undefined> {
     if (this.spec.survey !== undefined) return async () => true;

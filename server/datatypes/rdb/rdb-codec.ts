@@ -23,7 +23,7 @@ export interface RdbCodec {
   /** Set for a type that Redis has in a module. Its values are identified by this, and not by `reads`. */
   readonly module?: ModuleType;
   reads(form: ValueForm): boolean;
-  /** The reader stands behind the type byte. Throws `MalformedData`. */
+  /** The type byte has already been read. Throws `MalformedData`. */
   skip(reader: RdbReader, form: ValueForm): void;
   /** Validates a value. Throws `MalformedData`, `TooLong` or `UnsupportedValue`. */
   decode(reader: RdbReader, form: ValueForm, nowMs: number): Work<DecodedValue>;

@@ -14,7 +14,7 @@ export interface Shape {
   readonly errorRate: number;
   readonly bits: number;
   readonly hashes: number;
-  /** Only reported. Its last bit depends on the logarithm of whoever created the layer. */
+  /** Only reported. Its last bit depends on the logarithm of the server that created the layer. */
   readonly bitsPerItem: number;
 }
 

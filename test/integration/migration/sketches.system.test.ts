@@ -3,7 +3,7 @@ import { startFixture } from '../../unit/server/migration/import-export/fixture.
 import { startSource } from './follow-fixtures.js';
 import { InProcessCopy } from './follow-to-run.js';
 
-test('a Redis without the module is told apart from a damaged payload', async (t) => {
+test('a Redis without the module is distinguished from a damaged payload', async (t) => {
   const [source, redis] = [await startFixture(t), await startSource(t)];
   await source.ask('BF.ADD', 'filter', 'one');
   await source.ask('CMS.INITBYDIM', 'sketch', 10, 3);
