@@ -8,6 +8,7 @@ import type { CommandFamily, RedisModule, TypeEvents } from './command-traits.js
 import type { Difference } from './comparison/difference.js';
 import type { EachElement, KeyDifference } from './comparison/elements-difference.js';
 import type { KeyPair } from './comparison/key-reader.js';
+import type { Searchable } from './searchable.js';
 import type { KeyType } from './view/key-type.js';
 
 export interface TypeModule {
@@ -31,6 +32,8 @@ export interface TypeModule {
   readonly isItem?: (element: Element) => boolean;
   /** Set if the report of queues lists its keys. */
   readonly isQueue?: true;
+  /** Set if search can index its values. */
+  readonly searchable?: Searchable;
 
   readonly family: CommandFamily;
   /** Absent if its commands emit only `new` and `keymiss`. */

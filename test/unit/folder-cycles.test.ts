@@ -12,10 +12,11 @@ const sources = ['cluster', 'server', 'scripts'].flatMap((root) =>
     .map((file) => join(root, file)),
 );
 
-/** The folder of a file, as a list of names. A type's commands count as a subfolder of `server/commands`. */
+/** The folder of a file, as a list of names. The commands of a type or of search belong to `server/commands`. */
 function folderOf(file: string): string[] {
   return dirname(file)
     .replace(/^server\/types\/([^/]+)\/commands/, 'server/commands/$1')
+    .replace(/^server\/search\/commands/, 'server/commands/search')
     .split('/');
 }
 
