@@ -2,6 +2,7 @@ import type { TypeModule } from '../type-module.js';
 import { compareHashes } from './compare.js';
 import { hashEncoding, hashUsage } from './memory.js';
 import { hashRdb } from './rdb.js';
+import { searchableHash } from './searchable.js';
 import { events, family } from './traits.js';
 import { hash } from './view.js';
 
@@ -11,6 +12,7 @@ export const hashType: TypeModule = {
   compare: compareHashes,
   encoding: hashEncoding,
   memory: hashUsage,
+  searchable: searchableHash,
 
   family,
   events,

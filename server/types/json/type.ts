@@ -3,6 +3,7 @@ import type { TypeModule } from '../type-module.js';
 import { compareDocuments, documentDifference } from './compare.js';
 import { flattened, JsonDocument } from './document.js';
 import { jsonRdb } from './rdb.js';
+import { searchableJson } from './searchable.js';
 import { events, family, redisModule } from './traits.js';
 import { json } from './view.js';
 
@@ -19,6 +20,7 @@ export const jsonType: TypeModule = {
     return document.elements();
   },
   memory: ({ storedBytes }) => storedBytes,
+  searchable: searchableJson,
 
   family,
   events,

@@ -1,0 +1,93 @@
+/** A JSON value as a document: an identifier is a path. */
+
+import { NO_DOTS, RollbackLog } from '../../../cluster/collections/rollback-log.js';
+import { type Content, OBJECT, type Searchable, type Selected, type Selector } from '../searchable.js';
+import { Budget } from './budget.js';
+import { JsonDocument } from './document.js';
+import { JsonError } from './json-error.js';
+import { matchesOf } from './path-matches.js';
+import { Path, type Step } from './path-parser.js';
+import { printJson } from './text.js';
+import { isContainer, type Json } from './value.js';
+
+class PathSelector implements Selector {
+  constructor(
+    readonly identifier: string,
+    readonly steps: readonly Step[],
+  ) {}
+}
+
+/** No field can index an object, so a path that needs too much work makes its document fail. */
+const TOO_MUCH_WORK: readonly Selected[] = [OBJECT];
+
+class JsonContent implements Content {
+  /** Shared by all paths, so that their number does not multiply the work. */
+  readonly #budget: Budget;
+  readonly #selected = new Map<Selector, readonly Selected[]>();
+
+  constructor(private readonly document: JsonDocument) {
+    this.#budget = new Budget(document.writtenBytes);
+  }
+
+  select(selector: Selector): readonly Selected[] {
+    const selected =
+      this.#selected.get(selector) ??
+      withinBudget(() => this.#matches(selector).map((value) => this.#selectedOf(value))) ??
+      TOO_MUCH_WORK;
+    this.#selected.set(selector, selected);
+    return selected;
+  }
+
+  /** RediSearch's dialects 1 and 2 return only the first match, with scalars as plain text. */
+  text(selector: Selector): Buffer | undefined {
+    return withinBudget(() => {
+      const [first = null] = this.#matches(selector);
+      if (first === null) return undefined;
+      if (isContainer(first)) return printJson(first, undefined, this.#budget);
+      return Buffer.from(`${typeof first === 'boolean' ? Number(first) : first}`);
+    });
+  }
+
+  whole(): readonly (readonly [string, Buffer])[] {
+    return [['$', this.document.text()]];
+  }
+
+  #matches(selector: Selector): Json[] {
+    if (!(selector instanceof PathSelector)) throw new Error('the selector belongs to another type');
+    return matchesOf(selector.steps, this.document.root?.value ?? null, this.#budget).map(({ value }) => value);
+  }
+
+  #selectedOf(value: Json): Selected {
+    this.#budget.spend(1, typeof value === 'string' ? value.length : 0);
+    if (typeof value === 'string') return Buffer.from(value);
+    if (typeof value === 'bigint') return Number(value);
+    if (!isContainer(value)) return value;
+    return value.names === undefined ? value.values.map((item) => this.#selectedOf(item)) : OBJECT;
+  }
+}
+
+function withinBudget<T>(work: () => T): T | undefined {
+  try {
+    return work();
+  } catch (error) {
+    if (error instanceof JsonError) return undefined;
+    throw error;
+  }
+}
+
+export const searchableJson: Searchable = {
+  on: 'JSON',
+  hasTypes: true,
+  selector(identifier) {
+    try {
+      return new PathSelector(identifier, new Path(Buffer.from(identifier, 'latin1')).steps);
+    } catch (error) {
+      if (!(error instanceof JsonError)) throw error;
+      return error.message.replace(/^ERR /, '');
+    }
+  },
+  contentOf(elements) {
+    const document = new JsonDocument(elements, new RollbackLog(NO_DOTS));
+    return document.size === 0 ? undefined : new JsonContent(document);
+  },
+};
