@@ -38,6 +38,7 @@ import type { PartitionValidator } from './repair/tombstones/partition-validator
 import type { TombstoneReaper } from './repair/tombstones/tombstone-reaper.js';
 import type { Databases } from './replicated-config/databases/databases.js';
 import type { FlushSweep } from './replicated-config/databases/flush-sweep.js';
+import type { IndexDefinitions } from './replicated-config/index-definitions.js';
 import type { LocalConfig } from './replicated-config/local-config.js';
 import type { ReplicatedConfig } from './replicated-config/replicated-config.js';
 import type { ScriptRegistry } from './replicated-config/script-registry.js';
@@ -120,6 +121,8 @@ export class ClusterNode {
   readonly scripts: ScriptRegistry;
   /** Function libraries (`FUNCTION LOAD`). */
   readonly libraries: ReplicatedConfig;
+  /** The definitions of search indexes (`FT.CREATE`). */
+  readonly indexDefinitions: IndexDefinitions;
   /** ACL users that were changed at runtime. */
   readonly users: ReplicatedConfig;
   /** ACL users from this node's configuration. */
@@ -184,6 +187,7 @@ export class ClusterNode {
     this.portRegistry = shared.portRegistry;
     this.scripts = shared.scripts;
     this.libraries = shared.libraries;
+    this.indexDefinitions = shared.indexes;
     this.users = shared.users;
     this.configuredUsers = shared.configuredUsers;
     this.following = shared.following;

@@ -66,7 +66,10 @@ export interface StartupState {
     readonly keys: DerivedKeys | undefined;
     readonly syncRecord: SyncRecord | undefined;
   } & Readonly<
-    Record<'libraries' | 'users' | 'configuredUsers' | 'userHistory' | 'following' | 'strictRules', ConfigState>
+    Record<
+      'libraries' | 'users' | 'configuredUsers' | 'userHistory' | 'following' | 'indexes' | 'strictRules',
+      ConfigState
+    >
   >;
   readonly upgrade: Upgrade;
   /** Used instead of the store if possibly stale rows may have to be quarantined. */
@@ -148,6 +151,7 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
     configuredUsers: await loadConfigState(store, 'configured users'),
     userHistory: await loadConfigState(store, 'past users'),
     following: await loadConfigState(store, 'following'),
+    indexes: await loadConfigState(store, 'indexes'),
   };
   const heldBack = mayQuarantine ? new GatedStore(store) : undefined;
   return {

@@ -82,7 +82,14 @@ export class NodeLifecycle {
     clients.pubSub.stop();
     clients.tracking.stop();
     peers.stop();
-    const texts = [shared.libraries, shared.users, shared.configuredUsers, shared.following, clusterKeys];
+    const texts = [
+      shared.libraries,
+      shared.indexes,
+      shared.users,
+      shared.configuredUsers,
+      shared.following,
+      clusterKeys,
+    ];
     await Promise.all([replica.lifecycle, ...texts, ...tasks.inStartOrder()].map((part) => part.stop()));
     const saveLoaded = await core.large.preloader.stop();
     await core.large.dumps.stop();

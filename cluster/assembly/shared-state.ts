@@ -1,10 +1,11 @@
-/** Wires up the state that all nodes share besides the keys: databases, scripts, functions, users and settings. */
+/** Wires up the state that all nodes share besides the keys: databases, scripts, functions, indexes, users and settings. */
 
 import { PortRegistry } from '../membership/client-ports.js';
 import { KeyspaceAgreement } from '../placement/keyspaces/keyspace-agreement.js';
 import { allowsLeases } from '../quorum/leases/lease-messages.js';
 import { GRANT_MS } from '../quorum/leases/limits.js';
 import { Databases } from '../replicated-config/databases/databases.js';
+import { IndexDefinitions } from '../replicated-config/index-definitions.js';
 import { LocalConfig } from '../replicated-config/local-config.js';
 import { FOLLOWING, LIBRARIES, ReplicatedConfig, STRICT_RULES, USERS } from '../replicated-config/replicated-config.js';
 import { ScriptRegistry } from '../replicated-config/script-registry.js';
@@ -18,6 +19,7 @@ export class SharedState {
   readonly databases: Databases;
   readonly scripts: ScriptRegistry;
   readonly libraries: ReplicatedConfig;
+  readonly indexes: IndexDefinitions;
   readonly users: ReplicatedConfig;
   readonly configuredUsers: LocalConfig;
   readonly following: ReplicatedConfig;
@@ -26,7 +28,8 @@ export class SharedState {
   /**
    * Must be constructed before any other listener for links, so that the database state is each link's first message.
    */
-  constructor({ counters, hybridClock, membership, options, peers, queries, replica, store, stored, world }: NodeBase) {
+  constructor(base: NodeBase) {
+    const { counters, hybridClock, membership, options, peers, queries, replica, store, stored, upgrade, world } = base;
     const shared = { world, store, peers, hybridClock, self: membership.self.id };
     this.keyspaceAgreement = new KeyspaceAgreement(world.log, options.keyspaces);
     this.portRegistry = new PortRegistry(membership.self, options.clientPorts);
@@ -34,6 +37,7 @@ export class SharedState {
     this.databases = new Databases({ ...shared, replica, counters, leaseMs }, stored.databases);
     this.scripts = new ScriptRegistry(peers);
     this.libraries = new ReplicatedConfig(LIBRARIES, shared, stored.libraries);
+    this.indexes = new IndexDefinitions({ ...shared, databases: this.databases, features: upgrade }, stored.indexes);
     this.users = new ReplicatedConfig(USERS, shared, stored.users);
     this.configuredUsers = new LocalConfig(
       { ...shared, membership, replicated: this.users },
@@ -55,6 +59,7 @@ export class SharedState {
     void this.keyspaceAgreement.compare(peer);
     void this.portRegistry.fetchPorts(peer);
     void this.libraries.syncFrom(peer);
+    this.indexes.syncFrom(peer);
     void this.configuredUsers.syncFrom(peer);
     void this.following.syncFrom(peer);
     void this.strictRules.syncFrom(peer);
@@ -64,6 +69,7 @@ export class SharedState {
     queries.on(QUERY_KIND.databases, this.databases.answer);
     queries.on(QUERY_KIND.scripts, this.scripts.answer);
     queries.on(QUERY_KIND.libraries, this.libraries.answer);
+    queries.on(QUERY_KIND.indexes, this.indexes.answer);
     queries.on(QUERY_KIND.users, this.users.answer);
     queries.on(QUERY_KIND.configuredUsers, this.configuredUsers.answer);
     queries.on(QUERY_KIND.userHistory, this.configuredUsers.history.answer);

@@ -50,6 +50,7 @@ export function assembleSites(
       reaping: repair.localReaping,
       strict: core.strict,
       libraries: shared.libraries,
+      indexes: shared.indexes.config,
       pubSub,
       whenUnlocked: (done) => core.leading.whenUnlocked(() => true, done),
       sizes: base.sizes,

@@ -13,6 +13,7 @@ export type ConfigRowName =
   | 'configured users'
   | 'past users'
   | 'following'
+  | 'indexes'
   | 'strict keyspaces';
 
 export function configRow(name: ConfigRowName): RowFormat<ConfigState> {

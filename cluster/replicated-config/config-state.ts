@@ -27,11 +27,11 @@ export const EMPTY_CONFIG: ConfigState = { flushedUpTo: 0, versions: new Map() }
 export type VersionStamp = Pick<EntryVersion, 'stamp' | 'node'>;
 
 /** Joins two states. Commutative, associative, idempotent. Returns `a` itself if `b` has nothing new. */
-export function joinConfig(a: ConfigState, b: ConfigState): ConfigState {
+export function joinConfig(a: ConfigState, b: ConfigState, deletionsMax = DELETIONS_MAX): ConfigState {
   const flushedUpTo = Math.max(a.flushedUpTo, b.flushedUpTo);
   const versions = new Map([...a.versions, ...newerIn(b.versions, a.versions)]);
   for (const [name, { stamp }] of versions) if (stamp <= flushedUpTo) versions.delete(name);
-  for (const name of excessDeletions(versions)) versions.delete(name);
+  for (const name of excessDeletions(versions, deletionsMax)) versions.delete(name);
   const isNew = [...versions].some(([name, version]) => version !== a.versions.get(name));
   return isNew || flushedUpTo > a.flushedUpTo ? { flushedUpTo, versions } : a;
 }
@@ -71,13 +71,13 @@ export function latestStamp({ flushedUpTo, versions }: ConfigState): number {
   return latest;
 }
 
-/** The names of the oldest deletions beyond `DELETIONS_MAX`. */
-function excessDeletions(versions: ReadonlyMap<string, EntryVersion>): string[] {
+/** The names of the oldest deletions beyond `deletionsMax`. */
+function excessDeletions(versions: ReadonlyMap<string, EntryVersion>, deletionsMax: number): string[] {
   const deleted = [...versions].filter(([, { text }]) => text === undefined);
-  if (deleted.length <= DELETIONS_MAX) return [];
+  if (deleted.length <= deletionsMax) return [];
   return deleted
     .sort(([, one], [, other]) => compare(other, one))
-    .slice(DELETIONS_MAX)
+    .slice(deletionsMax)
     .map(([name]) => name);
 }
 

@@ -25,11 +25,13 @@ import { type QueryResult, ReplicatedState, type ReplicationDependencies } from 
 
 /** One category of replicated configuration. */
 export interface ConfigKind {
-  readonly name: 'libraries' | 'users' | 'past users' | 'following' | 'strict keyspaces';
+  readonly name: 'libraries' | 'users' | 'past users' | 'following' | 'indexes' | 'strict keyspaces';
   /** The `QUERY_KIND` that replicates this category. */
   readonly queryKind: number;
   /** Log changes at debug level only. */
   readonly changesOften?: true;
+  /** Replaces `DELETIONS_MAX`. */
+  readonly deletionsMax?: number;
 }
 
 export const LIBRARIES: ConfigKind = { name: 'libraries', queryKind: QUERY_KIND.libraries };
@@ -63,7 +65,7 @@ export class ReplicatedConfig {
     this.#state = new ReplicatedState(deps, loaded, {
       ...kind,
       row: configRow(kind.name),
-      join: joinConfig,
+      join: (local, received) => joinConfig(local, received, kind.deletionsMax),
       // The request carries this node's summary, so a peer that is behind pulls the changes.
       syncWith: (peer) => void this.syncFrom(peer),
       onMerged: (_before, part) => this.#onMerged(part),
@@ -91,7 +93,7 @@ export class ReplicatedConfig {
     const versions = new Map<string, EntryVersion>();
     for (const [name, text] of changes) versions.set(name, { stamp: hybridClock.next(), node: self, text });
     const part = { flushedUpTo, versions };
-    const changed = joinConfig(this.state, part);
+    const changed = joinConfig(this.state, part, this.#kind.deletionsMax);
     const adds = [...changes.values()].some((text) => text !== undefined);
     if (adds && configBytes(changed) > CONFIG_BYTES_MAX) {
       return {
@@ -108,17 +110,24 @@ export class ReplicatedConfig {
     return this.#state.merge(part, this.#deps.self) ? this.#broadcast(part) : undefined;
   }
 
+  /** Deletes the entries up to `stamp` on this node only, for a flush of which every node learns by itself. */
+  flushLocally(stamp: number): void {
+    const before = this.state;
+    this.#state.current = joinConfig(before, { flushedUpTo: stamp, versions: new Map() }, this.#kind.deletionsMax);
+    if (before.versions.size > 0) void this.#state.save();
+  }
+
   #broadcast(part: ConfigState): Promise<Failure | undefined> {
     return this.#state.broadcast((peer) => this.#query(peer, { kind: 'news', part }, (body) => body[0] === ON_DISK));
   }
 
-  /** Pulls the changes that this node lacks from a peer. Call on each new link. Never rejects. */
-  async syncFrom(peer: Peer): Promise<void> {
+  /** Pulls the changes that this node lacks from a peer. Call on each new link. Resolves to whether it has answered. */
+  async syncFrom(peer: Peer): Promise<boolean> {
     for (;;) {
       const answer = await this.#query(peer, { kind: 'list others', summary: this.state }, decodePart);
-      const part = typeof answer === 'string' ? undefined : answer;
+      if (typeof answer === 'string') return false;
       // Repeat until nothing is new, because the changes may not fit in one response.
-      if (part === undefined || !this.#state.merge(part, peer.id)) return;
+      if (answer === undefined || !this.#state.merge(answer, peer.id)) return true;
       void this.#state.save();
     }
   }

@@ -4,21 +4,20 @@ import type { ValueOf } from '../bytes/codecs.js';
 import type { PlacementPatterns } from '../placement/placement-patterns.js';
 import type { PeerAddress } from '../ports/transport.js';
 import type { MerkleForest } from '../repair/anti-entropy/merkle-forest.js';
-import { joinConfig } from '../replicated-config/config-state.js';
-import { joinStates } from '../replicated-config/databases/database-state.js';
+import { EMPTY_CONFIG, joinConfig } from '../replicated-config/config-state.js';
+import { firstFlushedUpTo, joinStates } from '../replicated-config/databases/database-state.js';
 import type { Databases } from '../replicated-config/databases/databases.js';
-import type { ReplicatedConfig } from '../replicated-config/replicated-config.js';
 import type { Partition } from '../ring/slots.js';
 import type { SiteId } from '../versioning/actor.js';
 import { ACTOR_BYTES, readActor } from '../versioning/actor.js';
 import type { SiteCalls, SiteSummary, Survey } from './calls.js';
 import type { SiteConnection } from './connection.js';
 import type { Greetings } from './greetings.js';
-import { lostLibrary, withDigests } from './libraries.js';
 import { SITES_MAX } from './limits.js';
 import type { Mesh } from './mesh.js';
-import { asLinkError, invoke, LinkError } from './rpc.js';
+import { asLinkError, ignoreUnknownCall, invoke, LinkError } from './rpc.js';
 import { areSameSettings, differInPatterns, strictPrefixes } from './settings.js';
+import { lostEntry, type SharedConfigs, withDigests } from './shared-config.js';
 import type { SiteNode } from './site-node.js';
 import { SitePatterns } from './site-patterns.js';
 import { type Home, NO_SITE, type SiteEntry, UNLINKED } from './site-state.js';
@@ -30,11 +29,10 @@ const OTHERS_ARE_OLDER = 'the linked sites must finish their upgrade to release 
 const PATTERNS_IN_USE =
   '. Both have used their placement patterns: start the new site on empty directories, and link it before clients connect';
 
-export interface AdmissionDependencies {
+export interface AdmissionDependencies extends SharedConfigs {
   readonly patterns: PlacementPatterns;
   readonly databases: Databases;
   readonly forest: MerkleForest;
-  readonly libraries: ReplicatedConfig;
   /** Returns the reason why this node's configuration rules out a link, if any. */
   obstacle(): string | undefined;
 }
@@ -60,7 +58,10 @@ export class Admission {
     rpc.on(calls.join, (request) => this.#exclusively(() => this.#admit(request)));
     mesh.handlers.on(calls.join, async (request, from) => {
       // A linked site has only passed the request on.
-      if (from.site === undefined) await this.#checkTypes(request, from);
+      if (from.site === undefined) {
+        await this.#checkTypes(request, from);
+        await this.#checkIndexes(request, from);
+      }
       if (registry.lowestSite !== registry.state.id) return mesh.call(registry.lowestSite, calls.join, request);
       const [first] = membership
         .nodes()
@@ -108,7 +109,7 @@ export class Admission {
       hasRows: all.some(({ hasRows }) => hasRows),
       hasSharedRows: all.some(({ hasSharedRows }) => hasSharedRows),
       keyCount: all.reduce((sum, { keyCount }) => sum + keyCount, 0),
-      libraries: all.map(({ libraries }) => libraries).reduce(joinConfig),
+      libraries: all.map(({ libraries }) => libraries).reduce((a, b) => joinConfig(a, b)),
       databases: all.map(({ databases }) => databases).reduce(joinStates),
     };
   }
@@ -125,7 +126,7 @@ export class Admission {
     ]) {
       if (other.hasRows && joinStates(other.databases, one.databases) !== other.databases)
         return `a past flush or swap at ${one.name} could delete or move the keys of ${other.name}`;
-      const library = lostLibrary(other.libraries, one.libraries);
+      const library = lostEntry(other.libraries, one.libraries);
       if (library !== undefined)
         return `${one.name} would delete or replace the function library ${library} of ${other.name}: load it there again, or delete it`;
     }
@@ -151,6 +152,25 @@ export class Admission {
   async #checkTypes(request: JoinRequest, joiner: SiteConnection): Promise<void> {
     if (await this.mesh.versions.knowsTypes(joiner.send)) return;
     if ((await this.#surveyAll()).some(({ hasRows }) => hasRows)) refuseOldSite(request);
+  }
+
+  /** Surveys have no field for indexes, because earlier releases could not read it. */
+  async #checkIndexes({ survey }: JoinRequest, joiner: SiteConnection): Promise<void> {
+    const { calls, options } = this.node;
+    const theirs = await invoke(joiner.send, calls.indexes, EMPTY_CONFIG).catch(ignoreUnknownCall);
+    const flushes = { ...EMPTY_CONFIG, flushedUpTo: firstFlushedUpTo(survey.databases) };
+    const joining = { name: survey.name, indexes: joinConfig(flushes, theirs ?? EMPTY_CONFIG) };
+    const own = { name: options.name, indexes: this.deps.indexes.state };
+    for (const [one, other] of [
+      [joining, own],
+      [own, joining],
+    ]) {
+      const index = lostEntry(other.indexes, one.indexes);
+      if (index !== undefined)
+        throw new LinkError(
+          `${one.name} would drop or replace the index ${index} of ${other.name}: drop it there, and create it again if it is needed`,
+        );
+    }
   }
 
   /** This site's survey comes first. */

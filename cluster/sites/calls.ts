@@ -227,11 +227,11 @@ export function siteCalls(partitioner: Partitioner) {
     /** Responds with the site's placement patterns. With `isOffer`, it first adopts the caller's if it can. */
     patterns: call(21, fieldsOf({ patterns: PATTERN_LIST, isOffer: FLAG }), PATTERN_LIST),
     survey: call(3, NO_FIELDS, SURVEY),
-    /** Responds with digests of the greeting and of the function libraries. */
+    /** Responds with digests of the greeting and of the shared configuration. */
     marker: call(
       4,
       fieldsOf({ sent: U64, spread: U64, time: BYTES }),
-      fieldsOf({ greeting: TEXT, libraries: TEXT, wallMs: U64 }),
+      fieldsOf({ greeting: TEXT, config: TEXT, wallMs: U64 }),
     ),
     /** Responds with the refused rows. */
     merge: call(MERGE_CODE, restOf(row), listOf(address)),
@@ -251,6 +251,8 @@ export function siteCalls(partitioner: Partitioner) {
     syncReplicas: call(14, NO_FIELDS, NO_FIELDS),
     /** Responds with the function libraries that the caller lacks. */
     libraries: call(15, CONFIG_SUMMARY, CONFIG_PART),
+    /** The same for index definitions. Unknown to release 1.2.0. */
+    indexes: call(27, CONFIG_SUMMARY, CONFIG_PART),
     publish: call(16, listOf(fieldsOf({ isSharded: FLAG, channel: TEXT, message: BYTES })), NO_FIELDS),
     /** Asks the site to compare a slot range with all its links now. Unknown to release 1.1.0. */
     compare: call(23, fieldsOf({ first: SLOT, last: SLOT }), NO_FIELDS),

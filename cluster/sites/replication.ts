@@ -6,19 +6,19 @@ import type { SiteId } from '../versioning/actor.js';
 import { type ChangeLog, heldPartitions } from './change-log.js';
 import type { Greetings } from './greetings.js';
 import { homeRules } from './homes.js';
-import type { SiteLibraries } from './libraries.js';
 import { EXCHANGE_RETRY_MS, HORIZON_MARGIN_US, reportPeriodMs } from './limits.js';
 import type { Mesh } from './mesh.js';
 import type { Reports } from './reports.js';
 import { asLinkError } from './rpc.js';
 import { Sender } from './sender.js';
+import type { SharedConfig } from './shared-config.js';
 import type { SiteExchange } from './site-exchange.js';
 import type { SiteNode } from './site-node.js';
 import type { LinkProgress } from './site-state.js';
 
 export class Replication {
   readonly #exchanges = new Set<Promise<unknown>>();
-  /** The sites with a greeting or a request for libraries in flight. */
+  /** The sites with a greeting or a request for configuration in flight. */
   readonly #greeting = new Set<SiteId>();
   /** This node's position among the primaries of each partition, by N and partition. */
   #positions = new Map<string, number>();
@@ -29,7 +29,7 @@ export class Replication {
     private readonly node: SiteNode,
     private readonly mesh: Mesh,
     private readonly greetings: Greetings,
-    private readonly libraries: SiteLibraries,
+    private readonly config: SharedConfig,
     private readonly log: ChangeLog,
     private readonly exchangeFor: (sender: Sender) => SiteExchange,
   ) {
@@ -44,7 +44,7 @@ export class Replication {
       greetings.followClock(time);
       return {
         greeting: greetings.digestFor(from),
-        libraries: libraries.digest,
+        config: config.digestsFor(from),
         wallMs: Math.floor(node.world.clock.nowMs()),
       };
     });
@@ -155,7 +155,7 @@ export class Replication {
     const { calls, hybridClock, world } = this.node;
     const { progress, site } = sender;
     const [at, sentMs] = [hybridClock.nowUs(), world.clock.nowMs()];
-    const { greeting, libraries, wallMs } = await this.mesh.call(site, calls.marker, {
+    const { greeting, config, wallMs } = await this.mesh.call(site, calls.marker, {
       sent: progress.sent,
       spread: this.#lowest('sent'),
       time: encodeTime(hybridClock),
@@ -167,7 +167,7 @@ export class Replication {
     this.#greeting.add(site);
     try {
       if (greeting !== this.greetings.digestFor(site)) await this.mesh.greet(site);
-      if (libraries !== this.libraries.digest) await this.libraries.pullFrom(site);
+      if (config !== this.config.digestsFor(site)) await this.config.pullFrom(site, config);
     } finally {
       this.#greeting.delete(site);
     }

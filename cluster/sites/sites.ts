@@ -19,7 +19,6 @@ import { ChangeLog } from './change-log.js';
 import { SiteChannels } from './channels.js';
 import { Greetings } from './greetings.js';
 import { Homes, type HomesDependencies } from './homes.js';
-import { SiteLibraries } from './libraries.js';
 import { DRAIN_TIMEOUT_MS, EXCHANGE_RETRY_MS, PROGRESS_POLL_MS, reportPeriodMs, SILENCE_MS } from './limits.js';
 import { Mesh } from './mesh.js';
 import { NodeRpc } from './node-rpc.js';
@@ -29,6 +28,7 @@ import { Replication } from './replication.js';
 import { Reports } from './reports.js';
 import { asLinkError, LinkError } from './rpc.js';
 import { settingsText } from './settings.js';
+import { SharedConfig } from './shared-config.js';
 import { SiteExchange } from './site-exchange.js';
 import type { SiteNode } from './site-node.js';
 import { SiteReaping } from './site-reaping.js';
@@ -93,7 +93,7 @@ export class Sites implements BackgroundTask {
       node,
       mesh,
       greetings,
-      new SiteLibraries(node, mesh, deps.libraries),
+      new SharedConfig(node, mesh, deps),
       this.#log,
       (sender) => new SiteExchange(node, mesh, trees, deps.throttle, sender),
     );

@@ -58,6 +58,7 @@ export const QUERY_KIND = {
   shardChannels: 63,
   inventory: 64,
   keyVersions: 65,
+  indexes: 66,
 } as const;
 
 /**

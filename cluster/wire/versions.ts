@@ -66,6 +66,8 @@ export const FEATURE_VERSIONS = {
   busyReports: 17,
   /** Collections may have the types whose row names this feature (`cluster/types/table.ts`). */
   extendedTypes: 17,
+  /** Nodes store the definitions of search indexes, and answer searches. */
+  search: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

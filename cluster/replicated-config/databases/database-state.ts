@@ -62,6 +62,15 @@ export function watermarkOf({ watermarks }: DatabaseState, db: number): number {
   return watermarks[db] ?? 0;
 }
 
+/**
+ * The latest flush that is known to have emptied the database with the client-visible number 0. Before the last swap,
+ * that number may have meant any stored database, so only a flush of all of them counts.
+ */
+export function firstFlushedUpTo(state: DatabaseState): number {
+  const upTo = watermarkOf(state, storedIn(state.order.stored, 0));
+  return upTo > state.order.stamp ? upTo : Math.min(...state.watermarks);
+}
+
 /** The highest hybrid time in the state. */
 export function highestStamp({ watermarks, order }: DatabaseState): number {
   return Math.max(order.stamp, ...watermarks);

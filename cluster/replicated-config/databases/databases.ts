@@ -57,7 +57,7 @@ export class Databases {
   #swept: readonly number[];
   #unswept: { readonly watermarks: readonly number[]; readonly databases: readonly Unswept[] } | undefined;
   #onFlushed: () => void = () => undefined;
-  #changed: () => void = () => undefined;
+  readonly #changeListeners: (() => void)[] = [];
 
   /** `loaded` is the state read from this node's store. Its flushes take effect immediately. */
   constructor(deps: DatabasesDependencies, loaded: StoredDatabases) {
@@ -122,7 +122,7 @@ export class Databases {
 
   /** Calls `callback` when databases have been flushed or swapped here. */
   onChange(callback: () => void): void {
-    this.#changed = callback;
+    this.#changeListeners.push(callback);
   }
 
   /** The databases that still have to be swept here, and whose flush is on disk. It is polled, and so cached. */
@@ -240,7 +240,7 @@ export class Databases {
     if (state.order !== before.order) {
       this.#deps.world.log.info({ order: movedIn(state.order.stored) }, 'databases were swapped');
     }
-    if (dbs.length > 0 || state.order !== before.order) this.#changed();
+    if (dbs.length > 0 || state.order !== before.order) for (const listener of this.#changeListeners) listener();
     if (dbs.length > 0)
       this.#deps.world.log.info({ dbs: dbs.length === DB_COUNT ? 'all' : dbs.join(' ') }, 'databases were flushed');
   }

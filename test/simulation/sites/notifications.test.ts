@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { Slot } from '../../../cluster/executor/slot.js';
 import { isElement } from '../../../cluster/ring/address.js';
-import { SiteLibraries } from '../../../cluster/sites/libraries.js';
+import { SharedConfig } from '../../../cluster/sites/shared-config.js';
 import { firstChange } from '../../../server/commands/connection/multi-exec-watch.js';
 import { type KeySnapshot, snapshotKey } from '../../../server/commands/key-state.js';
 import { runProgram } from '../../../server/commands/program.js';
@@ -138,7 +138,7 @@ testHistories({
       await expectCode(undefined);
     },
     mutations: {
-      'libraries stay at their site': (t) => stubMethod(t, SiteLibraries.prototype, 'pullFrom', async () => undefined),
+      'libraries stay at their site': (t) => stubMethod(t, SharedConfig.prototype, 'pullFrom', async () => undefined),
     },
   },
 });
