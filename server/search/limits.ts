@@ -7,3 +7,28 @@ export const RESULTS_MAX = 1_000_000;
 export const INDEXES_MAX = 256;
 /** The names of dropped indexes are remembered too. */
 export const INDEX_NAME_BYTES_MAX = 512;
+/** The arguments of `FT.CREATE`, which every node stores and parses. */
+export const DEFINITION_BYTES_MAX = 64 * 1024;
+/** The name of an index, a field or a parameter, a prefix and a path. */
+export const NAME_BYTES_MAX = 1024;
+export const FIELDS_MAX = 256;
+/** Each write compares its key with the prefixes. */
+export const PREFIXES_MAX = 64;
+export const STOP_WORDS_MAX = 1024;
+export const DIMENSIONS_MAX = 32_768;
+
+/** The arguments of `FT.SEARCH`, which are sent to every node. */
+export const REQUEST_BYTES_MAX = 1024 * 1024;
+export const REQUEST_ARGUMENTS_MAX = 4096;
+/** A query, together with each use of a parameter that is not a vector. */
+export const QUERY_BYTES_MAX = 128 * 1024;
+/** Parentheses and negations. redis-om adds a level for each condition. */
+export const QUERY_DEPTH_MAX = 256;
+/** Words, tags, ranges and other conditions. */
+export const QUERY_CLAUSES_MAX = 4096;
+/** `KNN` and `VECTOR_RANGE`, each of which may compare all vectors. */
+export const VECTOR_CLAUSES_MAX = 8;
+export const PARAMETERS_MAX = 1024;
+/** The arguments of `RETURN`. */
+export const RETURNED_MAX = 1024;
+export const RETURNED_BYTES_MAX = 32 * 1024;
