@@ -44,6 +44,11 @@ export function literalPrefixOf(pattern: string): string {
   return prefix;
 }
 
+/** Whether the pattern's last character is a wildcard star, which is neither escaped nor in a class. */
+export function endsWithStar(pattern: string): boolean {
+  return parse(pattern).at(-1) === STAR;
+}
+
 /** Like `compileGlob`, but case-sensitive, as needed for key patterns. */
 export function compileExactGlob(pattern: string): (text: string) => boolean {
   const tokens = parse(pattern);

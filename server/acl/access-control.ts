@@ -193,6 +193,11 @@ export class AccessControl {
     return denial;
   }
 
+  /** Records a denial of keys that are not among a request's arguments. */
+  recordKeyDenial(client: AccessClient, user: User, keys: string): void {
+    this.#recordDenial(client, 'key', keys, user.name, contextOf(client));
+  }
+
   /** Creates or updates a user. On failure, returns Redis's error text without the `ERR` prefix. */
   setUser(name: string, rules: readonly string[], caller: AccessClient): string | undefined {
     const refusal = this.users.set(name, rules);

@@ -1,3 +1,4 @@
+import { endsWithStar } from '../../cluster/bytes/glob.js';
 import type { Command } from '../protocol/catalog/command-table.js';
 import type { DescribedCommand, KeyFlag, KeySpec } from '../protocol/catalog/described-command.js';
 import { keyFlags, keyPositions } from '../protocol/catalog/described-command.js';
@@ -53,6 +54,32 @@ export function readablePatterns(user: User, command: Command, args: readonly Bu
     .flatMap(({ allKeys, keyPatterns }) =>
       allKeys ? '*' : keyPatterns.flatMap(({ pattern, reads }) => (reads ? pattern : [])),
     );
+}
+
+/**
+ * For a command that uses all keys with `prefixes` (binary strings): one selector must allow the request and all those
+ * keys. Otherwise returns a prefix that is denied. To `write` includes to read.
+ */
+export function deniedPrefix(
+  user: User,
+  command: Command,
+  args: readonly Buffer[],
+  prefixes: readonly string[],
+  access: 'read' | 'write',
+): string | undefined {
+  const known = user.catalogue.of(command);
+  const denied = [user.root, ...user.selectors]
+    .filter((selector) => denialBy(selector, known, command.row, args) === undefined)
+    .map((selector) => prefixes.find((prefix) => !coversPrefix(selector, prefix, access)));
+  return denied.includes(undefined) ? undefined : (denied[0] ?? prefixes[0]);
+}
+
+/** A pattern that matches the prefix, and ends with a star, matches all that follows it. */
+function coversPrefix({ allKeys, keyPatterns }: Selector, prefix: string, access: 'read' | 'write'): boolean {
+  if (allKeys) return true;
+  const bytes = Buffer.from(prefix, 'latin1');
+  const covering = keyPatterns.filter(({ pattern, matches }) => matches(bytes) && endsWithStar(pattern));
+  return covering.some(({ reads }) => reads) && (access === 'read' || covering.some(({ writes }) => writes));
 }
 
 const AFTER_ALL_KEYS = 2 ** 30;

@@ -34,6 +34,11 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
   ],
   ...TYPE_MODULES.map(({ family: { group, title, differences } }) => [group, title, differences] as const),
   [
+    'search',
+    'search',
+    'A subset of RediSearch, with exact results across the cluster. Only in database 0, and not in transactions or scripts',
+  ],
+  [
     'pubsub',
     'pub/sub',
     '[Cluster-wide](#publish-and-subscribe): subscribe and publish through any node, including on shard channels',

@@ -24,7 +24,7 @@ import { knownScriptOf } from './scripting/eval-script.js';
 const UNORDERED: ReadonlySet<string> = new Set([
   ...['multi', 'exec', 'discard', 'unwatch', 'publish', 'spublish'],
   ...['subscribe', 'psubscribe', 'ssubscribe', 'unsubscribe', 'punsubscribe', 'sunsubscribe', 'client|tracking'],
-  ...['keys', 'scan', 'clusterscan', 'randomkey', 'dbsize'],
+  ...['keys', 'scan', 'clusterscan', 'randomkey', 'dbsize', 'ft.create', 'ft.search', 'ft.info', 'ft._list'],
   ...['ping', 'echo', 'time', 'select', 'client|id', 'client|getname', 'client|setname', 'client|setinfo'],
 ]);
 

@@ -39,6 +39,7 @@ import { RedirectSender } from '../notifications/tracking/redirect-sender.js';
 import { TrackedClients } from '../notifications/tracking/tracked-clients.js';
 import type { CommandTable } from '../protocol/catalog/command-table.js';
 import { Scripting } from '../scripting/scripting.js';
+import { Search } from '../search/search.js';
 import { LongValues } from './long-values.js';
 import { Saves } from './saves/saves.js';
 import { UnsavedChanges } from './saves/unsaved-changes.js';
@@ -114,6 +115,7 @@ export class Server {
   /** The runs of `BGREWRITEAOF`. */
   readonly flushes: Saves;
   readonly scripting: Scripting;
+  readonly search: Search;
   readonly clientIds: ClientIds;
   readonly peerClients: PeerClients;
   readonly allNodes: ScatterGather;
@@ -165,6 +167,7 @@ export class Server {
     this.flushes = new Saves(deps.clock);
     this.scripting = deps.scripting ?? new Scripting(deps.timers, deps.host.cpuUs);
     deps.node.scripts.onFlush = () => this.scripting.engine.reset();
+    this.search = new Search(deps);
     this.allNodes = new ScatterGather(deps.node, deps.timers, deps.log);
     this.unsaved = new UnsavedChanges({
       node: deps.node,

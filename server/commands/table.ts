@@ -1,6 +1,7 @@
 import type { NamedFunction } from '../datatypes/key-function.js';
 import { namedFunction } from '../datatypes/key-function.js';
 import type { DescribedCommand } from '../protocol/catalog/described-command.js';
+import { searchCommands } from '../search/commands/search-commands.js';
 import { arrayCommands } from '../types/array/commands/arrays.js';
 import { bloomCommands } from '../types/bloom/commands/bloom.js';
 import { countMinCommands } from '../types/count-min/commands/count-min.js';
@@ -82,6 +83,7 @@ const ROWS: readonly CommandRow[] = [
   ...jsonCommands,
   ...bloomCommands,
   ...countMinCommands,
+  ...searchCommands,
   ...hyperloglogCommands,
   ...counterCommands,
   ...keyCommands,

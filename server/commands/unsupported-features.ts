@@ -14,7 +14,10 @@ const NO_MODULES =
 
 /** The command families of Redis 8.8 that Cartwheel lacks. They stay unknown commands, and `COMMAND` omits them. */
 const MISSING_FAMILIES: readonly (readonly [names: RegExp, explanation: string])[] = [
-  [/^(_?ft|search)\./i, 'search (FT.*) is not supported, so read documents by key'],
+  [
+    /^(?:_ft|search|ft(?!\.(?:create|search|info|_list|dropindex)$))\./i,
+    'this search command is not supported, only FT.CREATE, FT.SEARCH, FT.INFO, FT._LIST and FT.DROPINDEX are',
+  ],
   ...REFUSED_TYPES.flatMap(({ commands, advice }) => (commands === undefined ? [] : [[commands, advice] as const])),
 ];
 

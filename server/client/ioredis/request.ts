@@ -30,6 +30,8 @@ const ROLES: readonly (readonly [CommandKind['role'], readonly string[]])[] = [
   ['ping', ['ping']],
   // These have keys according to ioredis, but may use others or publish.
   ['home', words('sort sort_ro migrate move copy fcall fcall_ro spublish')],
+  // Their first argument is an index, which ioredis may take for a key.
+  ['home', words('ft.create ft.search ft.info ft._list ft.dropindex')],
   // It must not pass an earlier transaction, whose `EXEC` would end it.
   ['home', ['watch']],
   [
@@ -47,7 +49,8 @@ const READS = words(`ping get mget getrange strlen exists type ttl pttl expireti
   bitcount bitpos hget hmget hgetall hkeys hvals hlen hexists hstrlen hrandfield hscan httl hpttl lrange lindex llen lpos
   smembers sismember smismember scard srandmember sscan sinter sunion sdiff zrange zrevrange zrangebyscore
   zrevrangebyscore zrangebylex zscore zmscore zcard zcount zrank zrevrank zscan xrange xrevrange xlen xread xpending
-  geopos geodist geosearch eval_ro evalsha_ro ${REDIS_MODULES.map(({ reads }) => reads).join(' ')}`);
+  geopos geodist geosearch eval_ro evalsha_ro ft.search ft.info ft._list
+  ${REDIS_MODULES.map(({ reads }) => reads).join(' ')}`);
 /** ioredis does not know the keys of these commands, or of those of modules, at least in version 5. */
 const ONE_KEY = words('delex delifeq');
 /** The index of the number of keys. ioredis lists that many, even if it runs out of memory. */

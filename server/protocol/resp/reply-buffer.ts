@@ -44,8 +44,8 @@ export class ReplyBuffer extends ReplyMemory {
   }
 
   /** A simple string such as `PONG`. It must not contain CR or LF. */
-  simple(text: string): void {
-    this.#line(SIMPLE, text, 'utf8');
+  simple(text: string, encoding: 'utf8' | 'latin1' = 'utf8'): void {
+    this.#line(SIMPLE, text, encoding);
   }
 
   /**
