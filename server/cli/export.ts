@@ -10,6 +10,7 @@ import { KeyReport } from '../migration/import-export/key-report.js';
 import { type Fill, writeNewFile } from '../migration/import-export/new-file.js';
 import { refuseOtherServer } from '../migration/import-export/other-server.js';
 import { ProgressLine } from '../migration/import-export/progress-line.js';
+import { creatingCommand } from '../migration/import-export/search-indexes.js';
 import { writeStandardOutput } from '../migration/import-export/stream-output.js';
 import { unnamedFile } from '../migration/import-export/unnamed-file.js';
 import { countText } from '../monitoring/status/format.js';
@@ -84,7 +85,7 @@ function outputOf(file: string): Output {
 }
 
 async function exportThrough(client: NodeClient, options: FileOptions, output: Output, warn: Warn): Promise<number> {
-  const { version, fitsVersion, listsAll } = options;
+  const { command, version, fitsVersion, listsAll } = options;
   const progress = new ProgressLine(process.stderr);
   const report = new KeyReport((line) => {
     progress.end();
@@ -103,14 +104,22 @@ async function exportThrough(client: NodeClient, options: FileOptions, output: O
   };
   if (watch.databases.refusal !== undefined) {
     await refuseOtherServer(client, options.address);
-    cannotCheck(`a flush or swap during this run would go unnoticed: ${watch.databases.refusal}`);
+    cannotCheck(`search indexes, and a flush or swap during this run, would go unnoticed: ${watch.databases.refusal}`);
   }
   if (watch.sites instanceof Error)
     cannotCheck(`keys that a linked site has yet to send would go unnoticed: ${watch.sites.message}`);
   let ofOtherHomes = 0;
   let isComplete = false;
-  const judge = async (): Promise<void> => {
-    const doubts = await watch.doubts(output.name);
+  const doubts: string[] = [];
+  const judge = async ({ indexes }: KeyExport): Promise<void> => {
+    // An export is meant for Redis, and a backup for Cartwheel.
+    for (const args of command === 'export' ? indexes : [])
+      report.add(
+        'search index',
+        args[0],
+        `only Cartwheel loads it from the file. In Redis, run ${creatingCommand(args)}`,
+      );
+    doubts.push(...(await watch.doubts(output.name)));
     progress.end();
     report.end();
     for (const doubt of doubts) warn(doubt);
@@ -129,7 +138,8 @@ async function exportThrough(client: NodeClient, options: FileOptions, output: O
         ofOtherHomes++;
         report.add(db, name, `this strict key is left out: ${reason}`);
       };
-      keys.beforeChecksum = judge;
+      keys.onUnreadableIndexes = (reason) => doubts.push(reason);
+      keys.beforeChecksum = () => judge(keys);
       await keys.run((done) => progress.show(done, `${countText(keys.written)} keys`));
       return summaryOf(keys, losses, ofOtherHomes, fitsVersion);
     })
@@ -148,6 +158,7 @@ function summaryOf(
   const add = (label: string, count: number) => lines.push(`${label}: ${countText(count)}`);
   for (const [loss, count] of losses) add(LOSS_TEXTS[loss][1], count);
   if (ofOtherHomes > 0) add('strict keys left out (save them at their home site)', ofOtherHomes);
+  if (keys.indexes.length > 0) add('search indexes, which Redis ignores in this file', keys.indexes.length);
   if (keys.forRedis88 > 0) add('arrays and streams for which Redis must be 8.8 or later', keys.forRedis88);
   for (const [{ plural, module }, count] of keys.ofModules)
     add(`${plural}, for which Redis must be 8.0 or later, or have ${module}`, count);

@@ -53,7 +53,7 @@ Writes a backup, or an RDB file of Redis (up to 8.8) or Valkey (up to 9.1), into
 If FILE is a pipe, or - for standard input, copies it to a temporary file in TMPDIR, and loads that.
 Exits with 0 only if the cluster then has every key as the file has it. Run it again to resume an interrupted ${command}.
   --check    only reads the file, counts its keys and names what would be left behind; exit code 1 only if it is damaged
-  --replace  overwrites existing keys and function libraries; without it they stay, and those that differ are named
+  --replace  overwrites existing keys, function libraries and search indexes; without it they stay, and those that differ are named
   --damaged  loads the readable part of a damaged file, whose values may be wrong; without it such a file changes nothing
   --skip-modules  exits with 0 although search indexes, module values or other data of modules are left behind
 ${COMMON_USAGE}`;

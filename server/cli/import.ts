@@ -12,6 +12,7 @@ import { SKIP_ADVICE } from '../migration/import-export/left-behind.js';
 import { findMissing, mayEvict } from '../migration/import-export/missing-keys.js';
 import { fileInput, type RdbInput, rereadable, standardInput } from '../migration/import-export/rdb-input.js';
 import { readEntries } from '../migration/import-export/read-file.js';
+import { definitionOf } from '../migration/import-export/search-indexes.js';
 import { countText } from '../monitoring/status/format.js';
 import { printError } from '../process/print-error.js';
 import { type FileOptions, type ImportCommand, importUsage, readFileOptions, STANDARD_STREAM } from './file-options.js';
@@ -21,10 +22,14 @@ const COUNT_TEXTS: readonly (readonly [name: keyof ImportCounts, text: string])[
   ['written', 'keys written'],
   ['libraries', 'function libraries loaded'],
   ['librariesKept', 'function libraries that were there already, with the same code'],
+  ['indexes', 'search indexes created'],
+  ['indexesKept', 'search indexes that were there already, with the same definition'],
   ['kept', 'keys that were there already, with the same value'],
   ['expired', 'keys that have expired since'],
   ['differing', 'keys that differ from the file and stay (--replace overwrites them)'],
   ['librariesDiffering', 'function libraries that differ from the file and stay (--replace overwrites them)'],
+  ['indexesDiffering', 'search indexes that differ from the file and stay (--replace overwrites them)'],
+  ['indexesLeft', 'search indexes left behind'],
   ['ofModules', 'module values left out'],
   ['refused', 'keys refused'],
   ['librariesRefused', 'function libraries refused'],
@@ -75,24 +80,28 @@ async function openInput({ file, checksOnly }: FileOptions): Promise<RdbInput> {
 /** Reads the whole file, and rejects if it is damaged. With `--check` it prints what the file holds. */
 async function check(input: RdbInput, { checksOnly, listsAll }: FileOptions, warn: Warn): Promise<void> {
   const parser = new FileParser(true);
-  const counts = { keys: 0, libraries: 0 };
+  const counts = { key: 0, module: 0, library: 0, index: 0 };
   const report = new KeyReport(warn, listsAll);
   const count = (entry: FileEntry): void => {
-    counts[entry.kind === 'library' ? 'libraries' : 'keys']++;
+    counts[entry.kind]++;
+    const definition = checksOnly && entry.kind === 'index' && definitionOf(entry.args);
+    if (definition instanceof Error) report.add('search index', nameOf(entry), definition.message);
     if (checksOnly && entry.kind === 'module') report.add(entry.db, entry.name, `its type is ${entry.typeName}`);
   };
   try {
     await readEntries(input, parser, count, () => 'checked');
   } catch (error) {
     if (!(error instanceof UnreadableFile)) throw error;
-    const hint = counts.keys + counts.libraries + parser.counted > 0 ? ' (--damaged loads the readable part)' : '';
+    const hint =
+      parser.counted > 0 || Object.values(counts).some(Boolean) ? ' (--damaged loads the readable part)' : '';
     throw new Error(`${input.name}: ${error.message}. Nothing was written${hint}`);
   }
   if (!checksOnly) return;
   report.end();
   warnAbout(input.name, parser, warn);
-  print('function libraries', counts.libraries);
-  print('keys', counts.keys + parser.counted);
+  print('function libraries', counts.library);
+  if (counts.index > 0) print('search indexes', counts.index);
+  print('keys', counts.key + counts.module + parser.counted);
 }
 
 /** Prints warnings about a fully parsed file. */
@@ -116,7 +125,7 @@ async function importFile(input: RdbInput, options: FileOptions, client: NodeCli
   const report = new KeyReport(warn, listsAll);
   const keys = new KeyImport(client, replaces);
   keys.onRefused = (entry, reason) =>
-    report.add(entry.kind === 'library' ? undefined : entry.db, nameOf(entry), reason);
+    report.add('db' in entry ? entry.db : entry.kind === 'index' ? 'search index' : 'library', nameOf(entry), reason);
   const { counts } = keys;
   const parser = new FileParser();
   const watch = await DatabaseWatch.begin(client);
@@ -151,11 +160,12 @@ async function importFile(input: RdbInput, options: FileOptions, client: NodeCli
     const databases = keys.usedDatabases.map((db) => `db${db}`).join(', ');
     process.stdout.write(`databases that were not empty (keys not in the file were kept): ${databases}\n`);
   }
-  const failsForModules = !skipsModules && counts.ofModules + parser.moduleData.size > 0;
+  const skippable = counts.ofModules + counts.indexesLeft;
+  const failsForModules = !skipsModules && skippable + parser.moduleData.size > 0;
   if (failsForModules) warn(SKIP_ADVICE);
   // Through a pipe, a base file comes without its directory, so later writes cannot be ruled out.
   const lacksWrites = later.length > 0 || (parser.isAofBase && input.isPipe === true);
-  const isComplete = report.count === counts.ofModules && change === undefined && !lacksWrites;
+  const isComplete = report.count === skippable && change === undefined && !lacksWrites;
   return isComplete && !failsForModules ? 0 : 1;
 }
 

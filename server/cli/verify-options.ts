@@ -21,10 +21,10 @@ export const VERIFY_USAGE = `Usage: cartwheel verify redis://[USER:PASSWORD@]HOS
 Compares a Redis, a Valkey, a Redis Cluster or another Cartwheel (the source) with a running cluster: the keys, types, values and TTLs
 of all databases, the function libraries and the search indexes. It lists each difference and writes nothing.
 Exit code: 0 if there is no difference, 1 if a key differs or could not be verified, 2 if the comparison could not be completed.
-  --allow-extra cluster   accepts keys and libraries that only the cluster has, as after follow --merge
+  --allow-extra cluster   accepts keys, libraries and indexes that only the cluster has, as after follow --merge
   --allow-extra source    accepts those that only the source has, as after follow --to … --merge
   --ignore-siblings       compares only the newest value of a key that has siblings
-  --skip-modules          accepts search indexes and module values that only the source has, and lists them as skipped
+  --skip-modules          accepts module values and search indexes that only one side has, and lists them as skipped
   --ttl-tolerance-ms N    accepts expiry times that are up to N ms apart (0)
   --recheck-delay-ms N    waits N ms before it checks a differing key again (1000)
   --timeout-ms N          fails if a server does not answer for N ms (30000)

@@ -22,7 +22,7 @@ export interface StartOptions {
   readonly nodes?: number | undefined;
   /** Keeps the data in this directory, with RocksDB. Without it, the data is in memory. */
   readonly dir?: string | undefined;
-  /** The path of an RDB file, whose keys and functions become the data. `dir` must not hold any yet. */
+  /** The path of an RDB file, whose keys, functions and indexes become the data. `dir` must not hold any yet. */
   readonly rdb?: string | undefined;
   /** The options of all nodes, or a function from a node's index to its options. */
   readonly options?: ServerOptions | ((index: number) => ServerOptions) | undefined;

@@ -16,6 +16,7 @@ import type { Server } from '../server.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { backup } from './dynamo-backup.js';
 import { canStop } from './dynamo-can-stop.js';
+import { databases } from './dynamo-databases.js';
 import { empty, fill } from './dynamo-fill.js';
 import { writeHints } from './dynamo-hints.js';
 import { insightSubcommands } from './dynamo-insight.js';
@@ -72,13 +73,6 @@ function versions(call: Call): void {
 }
 
 /** Replies with the stamps of the latest `SWAPDB` and of each database's latest flush: `[swap, [flush, …]]`. */
-function databases({ server, slot }: Call): void {
-  const known = server.node.databases;
-  const count = server.config.databases;
-  const flushStamps = Array.from({ length: count }, (_, db) => `${known.flushedUpTo(known.stored(db))}`);
-  respond(slot, [`${known.swapStamp}`, flushStamps]);
-}
-
 function hints({ server, slot }: Call): void {
   const { node } = server;
   const members = membersOf(server);
@@ -214,10 +208,11 @@ const subcommands: readonly CommandRow[] = [
   {
     ...COMMON,
     name: 'databases',
-    arity: 2,
+    arity: -2,
     flags: ['readonly', 'noscript', 'no_multi'],
     complexity: 'O(N) where N is the number of databases',
-    summary: 'Returns stamps that change with each swap and with each flush of a database',
+    summary: 'Returns stamps that change with each swap and flush, or the arguments that created each search index',
+    arguments: [{ name: 'indexes', type: 'pure-token', token: 'INDEXES', flags: ['optional'] }],
     tips: ['nondeterministic_output'],
     run: databases,
   },

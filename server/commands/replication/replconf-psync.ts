@@ -130,6 +130,13 @@ function sync({ server, connection, args, slot }: Call) {
       const needs = sent.moduleTypes.map(moduleNeed).join('; ');
       if (needs !== '')
         server.log.info({ client: connection.id, needs }, 'a server loads this dump file only with modules');
+      if (sent.indexes.length > 0)
+        server.log.warn(
+          { client: connection.id, indexes: sent.indexes.length },
+          wantsFileOnly
+            ? 'Redis ignores the search indexes in this dump file: only Cartwheel loads them'
+            : 'a replica gets search indexes, for which it needs the search module',
+        );
       return sent;
     };
     const source = new InProcessSource(server, connection);

@@ -1,10 +1,12 @@
 /** Keeps a Redis replica in sync with the cluster: sends the RDB file, then commands for each key that changes. */
 
 import { setTimeout } from 'node:timers/promises';
+import type { IndexArguments } from '../../datatypes/rdb/index-aux.js';
 import type { Words } from '../../datatypes/rdb/rdb-codec.js';
 import { RDB_VERSION } from '../../datatypes/rdb/rdb-codec.js';
 import { CopySession, type CopySource, type CopyTarget } from '../../migration/to-redis/copy-session.js';
 import { CopyState, describeKey, splitKey } from '../../migration/to-redis/copy-state.js';
+import { indexIdentity } from '../../migration/to-redis/index-copy.js';
 import { BACKLOG_KEYS_MAX, LOGGED_KEYS_MAX, REPLICA_TIMEOUT_MS } from '../../migration/to-redis/limits.js';
 import { lossText, restoreCommand, type SentValue, writingCommands } from '../../migration/to-redis/read-value.js';
 import type { StreamedReply } from '../../migration/to-redis/streamed-reply.js';
@@ -95,6 +97,8 @@ export class ReplicaLink implements CopyTarget {
       // file.
       if (this.#kind.supportsEof) await this.input.acknowledged;
       ended.signal.throwIfAborted();
+      for (const args of sent.indexes)
+        this.#registry.copiedIndexes.set(args[0].toString('latin1'), indexIdentity(args));
       const session = new CopySession(source, this, this.#registry, [...sent.databases]);
       this.#session = session;
       session.changed([...early]);
@@ -128,6 +132,16 @@ export class ReplicaLink implements CopyTarget {
 
   writeLibraries(payload: Buffer): Promise<void> {
     return this.#send(0, [['FUNCTION', 'RESTORE', payload, 'FLUSH']]);
+  }
+
+  /** Also called for the indexes in the dump file, which Redis ignores there. */
+  createIndex(args: IndexArguments): Promise<void> {
+    return this.#send(0, [['FT.CREATE', ...args]]);
+  }
+
+  async dropIndex(name: Buffer): Promise<void> {
+    // A replica logs an error for an index that it lacks.
+    if (this.#registry.copiedIndexes.has(name.toString('latin1'))) await this.#send(0, [['FT.DROPINDEX', name]]);
   }
 
   async write(db: number, name: Buffer, sent: SentValue): Promise<string | undefined> {

@@ -11,6 +11,7 @@
  */
 
 import { randomBytes } from 'node:crypto';
+import type { IndexArguments } from '../../datatypes/rdb/index-aux.js';
 import { type Loss, type ModuleType, RDB_VERSION } from '../../datatypes/rdb/rdb-codec.js';
 import { type FileContent, KeyExport } from '../../migration/import-export/export-keys.js';
 import { unnamedFile } from '../../migration/import-export/unnamed-file.js';
@@ -28,6 +29,8 @@ export interface SentFile {
   readonly inexact: ReadonlyMap<string, readonly Loss[]>;
   /** The types for which the reader needs a module. */
   readonly moduleTypes: readonly ModuleType[];
+  /** Only Cartwheel loads these from the file. */
+  readonly indexes: readonly IndexArguments[];
 }
 
 export interface DumpOptions {
@@ -60,7 +63,7 @@ export async function sendDump(
     });
     keys.openSpool = () => unnamedFile(dir);
     await keys.run(() => undefined, content);
-    return { databases: keys.databases, inexact, moduleTypes: [...keys.ofModules.keys()] };
+    return { databases: keys.databases, inexact, moduleTypes: [...keys.ofModules.keys()], indexes: keys.indexes };
   };
   if (supportsEof) {
     const mark = randomBytes(MARK_BYTES).toString('hex');

@@ -23,6 +23,8 @@ interface Mark {
   readonly stamps: string;
   /** Replaced by any change of the function libraries. */
   readonly libraries: object;
+  /** The same for the definitions of search indexes. */
+  readonly indexes: object;
 }
 
 interface UnsavedDependencies {
@@ -53,7 +55,9 @@ export class UnsavedChanges {
   count(): number {
     const [then, now] = [this.saved, this.#localMark()];
     let commands = 0;
-    let changes = Number(now.stamps !== then.stamps || now.libraries !== then.libraries);
+    let changes = Number(
+      now.stamps !== then.stamps || now.libraries !== then.libraries || now.indexes !== then.indexes,
+    );
     for (const [id, totals] of [...now.totals, ...this.#peers]) {
       const since = difference(totals, then.totals.get(id));
       commands += since.commands;
@@ -92,7 +96,7 @@ export class UnsavedChanges {
   }
 
   #localMark(): Mark {
-    const { databases, libraries, membership, replica } = this.deps.node;
+    const { databases, indexDefinitions, libraries, membership, replica } = this.deps.node;
     const flushes = Array.from({ length: this.deps.databaseCount }, (_, db) =>
       databases.flushedUpTo(databases.stored(db)),
     );
@@ -101,6 +105,7 @@ export class UnsavedChanges {
       tombstones: replica.written.tombstones,
       stamps: `${databases.swapStamp} ${flushes}`,
       libraries: libraries.state,
+      indexes: indexDefinitions.config.state,
     };
   }
 }

@@ -15,7 +15,8 @@
  */
 
 import { crc64 } from './crc64.js';
-import { foreignType, skipKeyMetadata, skipModuleData } from './foreign-values.js';
+import { foreignType, readModuleData, skipKeyMetadata } from './foreign-values.js';
+import { decodeIndex, INDEX_AUX, type IndexArguments } from './index-aux.js';
 import { MODULE } from './module-parts.js';
 import { EndOfBytes, LENGTH_6_MAX, MalformedData, RdbReader } from './rdb-reader.js';
 import { isValkey, type ValueForm } from './value-form.js';
@@ -48,7 +49,13 @@ export interface ForeignKey {
   readonly typeName: string;
 }
 
-export type FileEntry = FileKey | ForeignKey | { readonly kind: 'library'; readonly code: Buffer };
+interface FileIndex {
+  readonly kind: 'index';
+  readonly name: Buffer;
+  readonly args: IndexArguments;
+}
+
+export type FileEntry = FileKey | ForeignKey | FileIndex | { readonly kind: 'library'; readonly code: Buffer };
 
 /** The AUX field that an export writes before a key, once per additional sibling. Redis ignores unknown AUX fields. */
 export const SIBLING_AUX = 'cartwheel-sibling';
@@ -102,7 +109,7 @@ export class FileParser {
   isVerified = false;
   /** Whether the file is the base of an append-only directory, whose other files hold later writes. */
   isAofBase = false;
-  /** Describes the skipped data that modules keep outside keys, such as search indexes. */
+  /** Describes the skipped data that modules keep outside keys. */
   readonly moduleData = new Set<string>();
   /** A value is held in memory as a whole, and takes up to four times its size while it is read. */
   valueBytesMax = VALUE_BYTES_MAX;
@@ -146,7 +153,8 @@ export class FileParser {
     try {
       while (!this.#hasEnded) {
         const entry = this.#version === 0 ? this.#readHeader(reader) : this.#readEntry(reader);
-        if (entry !== undefined) entries.push(entry);
+        if (Array.isArray(entry)) for (const each of entry) entries.push(each);
+        else if (entry !== undefined) entries.push(entry);
         at = reader.at;
       }
     } catch (error) {
@@ -200,7 +208,7 @@ export class FileParser {
     this.#version = version;
   }
 
-  #readEntry(reader: RdbReader): FileEntry | undefined {
+  #readEntry(reader: RdbReader): FileEntry | FileEntry[] | undefined {
     const code = reader.byte();
     switch (code) {
       case LIBRARY:
@@ -215,9 +223,9 @@ export class FileParser {
         for (let left = 3; left > 0; left--) reader.length();
         return undefined;
       case MODULE_DATA: {
-        const description = skipModuleData(reader);
-        if (description !== undefined) this.moduleData.add(description);
-        return undefined;
+        const { indexes, skipped } = readModuleData(reader);
+        for (const description of skipped) this.moduleData.add(description);
+        return indexes.map(indexEntry);
       }
       case IDLE:
         reader.length();
@@ -261,8 +269,9 @@ export class FileParser {
     return { ...key, siblings: siblings.map((sibling) => ({ expiryMs, ...sibling })) };
   }
 
-  #readAux(reader: RdbReader): undefined {
+  #readAux(reader: RdbReader): FileIndex | undefined {
     const name = reader.string().toString('latin1');
+    if (name === INDEX_AUX) return indexEntry(decodeIndex(reader.string()));
     const last = this.#siblings.at(-1);
     if (name === SIBLING_AUX) {
       this.#siblings = [...this.#siblings, { value: reader.string() }];
@@ -278,6 +287,7 @@ export class FileParser {
     } else {
       reader.skipString();
     }
+    return undefined;
   }
 
   #count(reader: RdbReader, form: ValueForm): undefined {
@@ -301,6 +311,10 @@ export class FileParser {
     }
     this.#hasEnded = true;
   }
+}
+
+function indexEntry(args: IndexArguments): FileIndex {
+  return { kind: 'index', name: args[0], args };
 }
 
 function skipMigration(reader: RdbReader): void {

@@ -1,12 +1,15 @@
 /** Describes and skips what Cartwheel cannot hold: values of other module types, and the data of modules. */
 
 import { withAdvice } from '../../types/refused-types.js';
+import type { IndexArguments } from './index-aux.js';
 import { MODULE, PART, readModuleId, skipParts } from './module-parts.js';
 import { RdbReader } from './rdb-reader.js';
+import { readRediSearchIndexes } from './redisearch-indexes.js';
 import type { ValueForm } from './value-form.js';
 import { moduleNamed } from './value-types.js';
 
 const LEADING_PARTS = 3;
+const REDISEARCH = 'ft_index0';
 /** The prefix of each description that covers several indexes. */
 export const SEARCH_INDEXES = 'search indexes';
 
@@ -21,12 +24,29 @@ export function foreignType(form: ValueForm, bytes: Buffer, at: number): string 
   return `${name}, in ${known.otherVersions ?? `encoding ${version}; only encoding ${supported} is supported`}`;
 }
 
-/**
- * Skips the data that a module stores outside keys, and describes it. Returns undefined if it holds only zeros, which
- * is what an unused module writes.
- */
-export function skipModuleData(reader: RdbReader): string | undefined {
-  const { name } = readModuleId(reader);
+/** What a module stores outside keys. */
+interface ModuleData {
+  readonly indexes: readonly IndexArguments[];
+  /** Describes the rest. */
+  readonly skipped: readonly string[];
+}
+
+export function readModuleData(reader: RdbReader): ModuleData {
+  const { name, version } = readModuleId(reader);
+  const start = reader.at;
+  const description = skipModuleData(reader, name);
+  const indexes = name === REDISEARCH && readRediSearchIndexes(reader.bytes.subarray(start, reader.at), version);
+  if (!indexes) return { indexes: [], skipped: description === undefined ? [] : [description] };
+  return {
+    indexes: indexes.map(({ args }) => args),
+    skipped: indexes.flatMap(({ args, additions }) =>
+      additions.map((what) => `the ${what} of search index ${JSON.stringify(args[0].toString('latin1'))}`),
+    ),
+  };
+}
+
+/** Returns undefined if the data holds only zeros, which is what an unused module writes. */
+function skipModuleData(reader: RdbReader, name: string): string | undefined {
   const leading: { readonly code: number; readonly bytes: Buffer }[] = [];
   let hasContent = false;
   skipParts(reader, (code, start) => {
@@ -39,9 +59,9 @@ export function skipModuleData(reader: RdbReader): string | undefined {
   const [, first, second] = leading;
   // valkey-search begins with its version and a count of sections, and RediSearch with a count of indexes.
   if (name === 'Vk-Search') return second?.bytes.some(Boolean) ? `${SEARCH_INDEXES} of valkey-search` : undefined;
-  if (name !== 'ft_index0' || first.code !== PART.unsigned || second?.code !== PART.string)
+  if (name !== REDISEARCH || first.code !== PART.unsigned || second?.code !== PART.string)
     return `data of the module type ${name}`;
-  // Finding the other names would need the layout of an index, which changes with most releases.
+  // Finding the other names would need the layout of an index, which is unknown for this release.
   const others = new RdbReader(first.bytes).length() - 1;
   const index = new RdbReader(second.bytes).string().toString('latin1').replace(/\0$/, '');
   return `${SEARCH_INDEXES} of RediSearch: ${JSON.stringify(index)}${others > 0 ? ` and ${others} more` : ''}`;

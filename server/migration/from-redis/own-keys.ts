@@ -1,5 +1,5 @@
 /**
- * Tracks, for `--merge`, the cluster's own keys and function libraries: those that existed before the merge and that
+ * Tracks, for `--merge`, the cluster's own keys, libraries and indexes: those that existed before the merge and that
  * the source has not overwritten. Replicated commands must not run on them, and a second full copy must not delete
  * them.
  *

@@ -6,7 +6,6 @@
  * Such a value is ahead of the stream, so the commands that it already includes are skipped.
  */
 import { moduleOfCommand, REDIS_MODULES } from '../../types/module-commands.js';
-import { isSearchCommand } from '../import-export/left-behind.js';
 import { BULK_BYTES_MIN, bulkBytesMax } from '../to-redis/size-limit.js';
 import { AheadKeys } from './ahead-keys.js';
 import { type PlannedCommand, runBatch } from './batch.js';
@@ -20,6 +19,7 @@ import {
   STALE_KEYS_MAX,
   STALE_STREAM_BYTES_MAX,
 } from './limits.js';
+import { applySearchCommand, isSearchCommand } from './source-indexes.js';
 import { type SourceCommand, wordsOf } from './source-parser.js';
 import { StaleKeys } from './stale-keys.js';
 import type { ClusterTarget } from './target.js';
@@ -126,7 +126,7 @@ export class Replay {
     const commands: PlannedCommand[] = [];
     for (const each of all) {
       if (each.name === 'select') db = Number(wordsOf(each)[1]);
-      if (isSearchCommand(each.name)) this.#parts.target.leftBehind.addCommand(each.name, wordsOf(each)[1]);
+      if (isSearchCommand(each.name)) commands.push({ name: each.name, bytes: each.bytes, db, keys: [], probes: [] });
       else if (!IGNORED.includes(each.name) && !this.#parts.shard?.isControlCommand(each))
         commands.push(await this.#plan(each, db));
     }
@@ -219,7 +219,10 @@ export class Replay {
     const commands: PlannedCommand[] = [];
     // Skipping a whole transaction would copy, for example, a large index with each document that it lists.
     for (const command of step) {
-      if (this.#mayRun(command, end)) commands.push(command);
+      // An index covers the keys that are written before and after it alike, so it need not wait for the batches.
+      if (isSearchCommand(command.name))
+        await applySearchCommand(target, command.name, wordsOf(command).slice(1), command.db);
+      else if (this.#mayRun(command, end)) commands.push(command);
       else this.#skip([command], end);
     }
     const keys = commands.flatMap((command) => command.keys);

@@ -4,6 +4,7 @@ import { type FileEntry, FileParser } from '../../datatypes/rdb/file-parser.js';
 import type { KeyImport } from '../import-export/import-keys.js';
 import type { ShardView } from './cluster-keys.js';
 import { FatalFollowError } from './errors.js';
+import { copyIndex } from './source-indexes.js';
 import type { ClusterTarget } from './target.js';
 import type { DbKey } from './touched-keys.js';
 
@@ -45,8 +46,12 @@ export class SnapshotImport {
 
   #writeAll(entries: readonly FileEntry[]): Promise<void> {
     return this.#target.exclusively(async () => {
-      this.#target.own?.release(entries.filter((entry) => entry.kind !== 'library'));
+      this.#target.own?.release(entries.filter((entry) => entry.kind === 'key' || entry.kind === 'module'));
       for (const entry of entries) {
+        if (entry.kind === 'index') {
+          await copyIndex(this.#target, entry.args);
+          continue;
+        }
         if (entry.kind === 'key') this.#target.expiry.noteValue(entry.name, entry.expiryMs, entry);
         if (this.#recent.length === 2 * RECENT_MAX) this.#recent = this.#recent.slice(RECENT_MAX);
         this.#recent.push(entry);

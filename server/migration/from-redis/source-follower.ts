@@ -3,13 +3,13 @@
 import { setTimeout } from 'node:timers/promises';
 import type { NodeAddress } from '../../client/connection-options.js';
 import { UnreadableFile } from '../../datatypes/rdb/file-parser.js';
-import { listSearchIndexes } from '../import-export/left-behind.js';
 import type { ClusterKeys, ShardView } from './cluster-keys.js';
 import { CopyNeeded, FatalFollowError } from './errors.js';
 import type { LinkProgress } from './following.js';
 import { Lag } from './lag.js';
 import { Replay, type ReplayStart } from './replay.js';
 import { SnapshotImport } from './snapshot-import.js';
+import { noteMissingIndexes } from './source-indexes.js';
 import { IDLE_TIMEOUT_MS, type LinkEvent, SourceLink } from './source-link.js';
 import { Spool } from './spool.js';
 import type { ClusterTarget } from './target.js';
@@ -216,10 +216,8 @@ export class SourceFollower {
       case 'further':
         await this.#resume(event.id);
     }
-    // The snapshot has reported any indexes already, so a failure only loses their names.
-    const { leftBehind } = this.#parts.target;
-    const listing = listSearchIndexes((...words) => this.reader.call(...words)).catch(() => []);
-    await Promise.all([listing.then((listed) => leftBehind.addIndexes(listed)), this.lag.poll()]);
+    const listing = noteMissingIndexes(this.#parts.target, (...words) => this.reader.call(...words));
+    await Promise.all([listing, this.lag.poll()]);
     this.state = 'following';
   }
 

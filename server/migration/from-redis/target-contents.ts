@@ -1,20 +1,23 @@
 /** Lists and deletes the target cluster's data, and replaces its function libraries. */
 import { createHash } from 'node:crypto';
 import type { NodeReply } from '../../client/node-client.js';
+import { encodeIndex, type IndexArguments } from '../../datatypes/rdb/index-aux.js';
+import { clusterIndexes, dropCopiedIndex } from './source-indexes.js';
 import type { ClusterTarget } from './target.js';
 import { type DbKey, FUNCTIONS } from './touched-keys.js';
 
 const SCAN_COUNT = '5000';
 const NO_SUCH_DATABASE = /out of range/;
 
-/** Every key and library, a page at a time. */
+/** Every key, library and search index, a page at a time. */
 export async function* listContents(target: ClusterTarget): AsyncGenerator<readonly DbKey[], void> {
   yield (await listLibraries(target)).map(({ identity }) => identity);
+  yield (await clusterIndexes(target)).map(identityOf);
   yield* listKeys(target);
 }
 
 /**
- * Deletes the data left by an earlier copy. A merge keeps the cluster's pre-existing keys and libraries; otherwise
+ * Deletes the data left by an earlier copy. A merge keeps the cluster's pre-existing keys, libraries and indexes; otherwise
  * everything is deleted.
  */
 export async function eraseCopy(target: ClusterTarget): Promise<void> {
@@ -29,6 +32,8 @@ export async function eraseCopy(target: ClusterTarget): Promise<void> {
     if (copied.length > 0) accepted(await target.call(copied[0].db, 'DEL', ...copied.map(({ name }) => name)));
   }
   await deleteCopiedLibraries(target);
+  for (const args of await clusterIndexes(target))
+    if (!own.has(identityOf(args))) await dropCopiedIndex(target, args[0]);
 }
 
 /**
@@ -68,6 +73,11 @@ async function listLibraries(target: ClusterTarget): Promise<{ readonly name: Bu
     const digest = createHash('sha256').update(field('library_code')).digest();
     return { name: field('library_name'), identity: { db: FUNCTIONS.db, name: digest } };
   });
+}
+
+/** Likewise, an index is identified by its definition. */
+function identityOf(args: IndexArguments): DbKey {
+  return { db: FUNCTIONS.db, name: createHash('sha256').update(encodeIndex(args)).digest() };
 }
 
 async function deleteCopiedLibraries(target: ClusterTarget): Promise<void> {

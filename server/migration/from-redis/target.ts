@@ -103,7 +103,7 @@ export class ClusterTarget {
       const keys = new KeyImport(client, true, 'source');
       keys.onRefused = (entry, reason) => {
         if (entry.kind === 'module') this.omitModuleValue(entry, reason);
-        else this.refused.add(entry.kind === 'library' ? FUNCTIONS : entry, reason);
+        else this.refused.add(entry.kind === 'key' ? entry : FUNCTIONS, reason);
       };
       this.#importing = { client, keys };
       this.#imports.push(keys);

@@ -5,6 +5,7 @@ import type { NodeReply } from '../../client/node-client.js';
 import { withRetries } from '../../client/retry.js';
 import { crc64, crc64WithStart } from '../../datatypes/rdb/crc64.js';
 import { SIBLING_AUX, SIBLING_EXPIRY_AUX } from '../../datatypes/rdb/file-parser.js';
+import { encodeIndex, INDEX_AUX, type IndexArguments } from '../../datatypes/rdb/index-aux.js';
 import { FOOTER_BYTES, stripFooter } from '../../datatypes/rdb/payload.js';
 import { type Loss, type ModuleType, RDB_VERSION } from '../../datatypes/rdb/rdb-codec.js';
 import { encodeLength, encodeString } from '../../datatypes/rdb/rdb-writer.js';
@@ -13,6 +14,7 @@ import { STREAM_FORMS } from '../../types/stream/rdb-writer.js';
 import { shownName } from './key-report.js';
 import { isInterrupted, type OpenSnapshot, openSnapshot, READS_MAX, spooled } from './key-snapshot.js';
 import type { WriteBytes } from './new-file.js';
+import { readIndexes } from './search-indexes.js';
 
 /** RDB opcode of an auxiliary field. Redis skips unknown auxiliary fields. */
 const AUX = 250;
@@ -39,6 +41,7 @@ export interface CommandClient {
 /** Selects what to export. */
 export interface FileContent {
   readonly libraries: boolean;
+  /** Includes the definitions of search indexes. */
   readonly keys: boolean;
 }
 
@@ -59,6 +62,10 @@ export class KeyExport {
   neededVersion: number;
   /** The databases that have keys, whether written or omitted. */
   readonly databases = new Set<number>();
+  /** The search indexes that were written. */
+  indexes: readonly IndexArguments[] = [];
+  /** If set, it is called if the user may not read the search indexes. Otherwise the export fails. */
+  onUnreadableIndexes: ((reason: string) => void) | undefined;
   /** If set, strict keys that only another site can read are reported here and omitted. Otherwise the export fails. */
   onOtherHome: ((db: number, name: Buffer, reason: string) => void) | undefined;
   /** Discards the output from this length on, if a large key is interrupted halfway. */
@@ -114,6 +121,7 @@ export class KeyExport {
       accepted(selected);
       await this.#exportDatabase(db, onProgress);
     }
+    if (keys) await this.#exportIndexes();
     await this.#append([Buffer.of(END)]);
     if (this.#overwriteStart !== undefined) {
       const needed = headerOf(this.neededVersion);
@@ -129,6 +137,15 @@ export class KeyExport {
     const reply = await this.#call('FUNCTION', 'DUMP');
     if (reply instanceof Error && UNKNOWN_COMMAND.test(reply.message)) return Buffer.alloc(0);
     return bodyOf(accepted(reply)).bytes;
+  }
+
+  /** They follow the keys, because redis-om does not create an index again once a key says that it exists. */
+  async #exportIndexes(): Promise<void> {
+    const indexes = await readIndexes((...words) => this.#call(...words));
+    if (!(indexes instanceof Error)) this.indexes = indexes;
+    else if (this.onUnreadableIndexes === undefined) throw indexes;
+    else this.onUnreadableIndexes(indexes.message);
+    await this.#append(this.indexes.flatMap((args) => auxField(INDEX_AUX, encodeIndex(args))));
   }
 
   async #exportDatabase(db: number, onProgress: (done: number) => void): Promise<void> {

@@ -12,6 +12,7 @@ import { hasExpired } from './key-expiry.js';
 import { shownName } from './key-report.js';
 import { readSnapshot } from './key-snapshot.js';
 import { importSteps, isPartialExpiry, LargeCollectionImport } from './large-collection.js';
+import { createIndex } from './search-indexes.js';
 
 const LIBRARY_EXISTS = /^ERR Library '.*' already exists/;
 /**
@@ -36,6 +37,11 @@ export interface ImportCounts {
   librariesKept: number;
   librariesDiffering: number;
   librariesRefused: number;
+  indexes: number;
+  indexesKept: number;
+  indexesDiffering: number;
+  /** Search indexes that Cartwheel does not support, or that the cluster has refused. */
+  indexesLeft: number;
 }
 
 export class KeyImport {
@@ -50,12 +56,16 @@ export class KeyImport {
     librariesKept: 0,
     librariesDiffering: 0,
     librariesRefused: 0,
+    indexes: 0,
+    indexesKept: 0,
+    indexesDiffering: 0,
+    indexesLeft: 0,
   };
   /** The first problems, with the names of their keys. */
   readonly examples: string[] = [];
   /** Databases of the file that were not empty when the import reached them. */
   readonly usedDatabases: number[] = [];
-  /** Called for each key, module value or library that was refused or differs in the cluster. */
+  /** Called for each key, module value, library or index that was refused or differs in the cluster. */
   onRefused: (entry: FileEntry, reason: string) => void = () => undefined;
   readonly #client: NodeClient;
   readonly #replaces: boolean;
@@ -81,6 +91,7 @@ export class KeyImport {
       await this.#inFlight.add(entry.code.length, () => this.#importLibrary(entry.code));
       return;
     }
+    if (entry.kind === 'index') return this.#importIndex(entry);
     if (entry.kind !== 'key') {
       this.#reportProblem('ofModules', entry, `its type is ${entry.typeName}`);
       return;
@@ -206,6 +217,14 @@ export class KeyImport {
         this.counts.librariesKept++;
       } else this.#reportProblem('librariesDiffering', library, 'the cluster has it with different code');
     }
+  }
+
+  async #importIndex(index: FileEntry & { readonly kind: 'index' }): Promise<void> {
+    if (this.#db !== 0) await this.#select(0);
+    const outcome = await createIndex((...words) => this.#call(...words), index.args, this.#replaces);
+    if (outcome instanceof Error) this.#reportProblem('indexesLeft', index, outcome.message);
+    else if (outcome !== 'differing') this.counts[outcome === 'kept' ? 'indexesKept' : 'indexes']++;
+    else this.#reportProblem('indexesDiffering', index, 'the cluster has it with a different definition');
   }
 
   #call(...words: readonly (Buffer | string)[]): Promise<NodeReply> {

@@ -14,10 +14,10 @@ export class KeyReport {
     this.#listedMax = listsAll ? Number.POSITIVE_INFINITY : LISTED_MAX;
   }
 
-  /** `db` is undefined for a function library. */
-  add(db: number | undefined, name: Buffer, reason: string): void {
+  /** `db` is the kind of an entry that is no key. */
+  add(db: number | 'library' | 'search index', name: Buffer, reason: string): void {
     if (this.count++ >= this.#listedMax) return;
-    this.#print(`${db === undefined ? 'library' : `db ${db}`} ${shownName(name)}: ${reason}`);
+    this.#print(`${typeof db === 'string' ? db : `db ${db}`} ${shownName(name)}: ${reason}`);
   }
 
   end(): void {

@@ -1,19 +1,13 @@
-/** What a source holds but Cartwheel cannot: search indexes and other data of modules. */
+/** What a source holds but Cartwheel cannot: some search indexes, and other data of modules. */
 
-import type { NodeReply } from '../../client/node-client.js';
 import { SEARCH_INDEXES } from '../../datatypes/rdb/foreign-values.js';
 import { shownName } from './key-report.js';
+import type { ListedIndexes } from './search-indexes.js';
 
 const LISTED_MAX = 100;
 const MORE = 'further data of modules';
-const UNKNOWN_COMMAND = /^ERR unknown command/;
-const INDEX_COUNT = /^search_number_of_indexes:(\d+)/m;
-/** RediSearch replicates some commands under internal names, such as `FT._CREATEIFNX` and `_FT.CREATE`. */
-const INDEX_COMMAND = /^_?ft\._?(create|drop)/;
-/** `FT.SUGADD` and `FT.SUGDEL` write keys, and are treated like any command on a module's key. */
-const SEARCH_COMMAND = /^_?ft\.(?!sug)/;
 
-export const SKIP_ADVICE = 'Cartwheel cannot load modules. --skip-modules accepts the loss of their data';
+export const SKIP_ADVICE = '--skip-modules accepts the loss of search indexes, module values and other data of modules';
 
 export class LeftBehind {
   readonly #descriptions: Set<string>;
@@ -37,41 +31,37 @@ export class LeftBehind {
     this.onAdded(text);
   }
 
-  /** Adds the result of `listSearchIndexes`, which is more precise than what a snapshot tells. */
-  addIndexes(listed: readonly string[]): void {
-    for (const text of listed.length === 0 ? [] : this.#descriptions)
-      if (text.startsWith(SEARCH_INDEXES)) this.#descriptions.delete(text);
-    for (const text of listed) this.add(text);
+  /** Records a command that is not replayed. */
+  addCommand(name: string): void {
+    this.add(`the effect of ${name.toUpperCase()}`);
   }
 
-  /** Records a command that is not replayed. `name` is in lower case, and `index` is the first argument. */
-  addCommand(name: string, index: Buffer = Buffer.alloc(0)): void {
-    const verb = INDEX_COMMAND.exec(name)?.[1];
-    if (verb === 'drop') this.#descriptions.delete(indexText(index));
-    else this.add(verb === 'create' ? indexText(index) : `the effect of ${name.toUpperCase()}`);
+  /** Keeps the first reason. */
+  addIndex(name: Buffer, reason?: string): void {
+    if (this.#descriptionOf(name) === undefined) this.add(indexText(name) + (reason ? `: ${reason}` : ''));
+  }
+
+  /** Call when the index was copied, or dropped at the source. */
+  removeIndex(name: Buffer): void {
+    this.#descriptions.delete(this.#descriptionOf(name) ?? '');
+  }
+
+  /** Adds the source's indexes that the cluster lacks. A complete list replaces what an unreadable snapshot tells. */
+  addMissingIndexes({ names, unnamed }: ListedIndexes, copied: readonly Buffer[]): void {
+    for (const text of names.length === 0 || unnamed > 0 ? [] : this.#descriptions)
+      if (text.startsWith(SEARCH_INDEXES)) this.#descriptions.delete(text);
+    for (const name of names) if (!copied.some((each) => each.equals(name))) this.addIndex(name);
   }
 
   clear(): void {
     this.#descriptions.clear();
   }
+
+  #descriptionOf(name: Buffer): string | undefined {
+    return this.descriptions.find((text) => text.startsWith(indexText(name)));
+  }
 }
 
-/** `name` is in lower case. */
-export function isSearchCommand(name: string): boolean {
-  return SEARCH_COMMAND.test(name);
-}
-
-/** Describes the search indexes of a server. Rejects only if `call` does. */
-export async function listSearchIndexes(call: (...words: string[]) => Promise<NodeReply>): Promise<string[]> {
-  const listed = await call('FT._LIST');
-  if (listed instanceof Error && UNKNOWN_COMMAND.test(listed.message)) return [];
-  const names = Array.isArray(listed) ? listed : [];
-  // The user may lack the permission for `FT._LIST`, and valkey-search lists only the selected database.
-  const count = Number(INDEX_COUNT.exec(String(await call('INFO', 'everything')))?.[1] ?? 0);
-  const unnamed = count > names.length ? [`${SEARCH_INDEXES} that FT._LIST did not name: ${count - names.length}`] : [];
-  return [...names.map((name) => indexText(Buffer.isBuffer(name) ? name : Buffer.from(String(name)))), ...unnamed];
-}
-
-function indexText(name: Buffer): string {
+export function indexText(name: Buffer): string {
   return `search index ${shownName(name)}`;
 }

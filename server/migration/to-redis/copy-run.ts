@@ -13,6 +13,7 @@ import { FINAL_PASSES_MAX, RECONNECT_PAUSE_MS, TIMEOUTS, type Timeouts } from '.
 import { reconcile } from './reconcile.js';
 import { Source } from './source.js';
 import { RedisTarget } from './target.js';
+import { createAtMasters, dropAtMasters } from './target-indexes.js';
 import { libraryNames, mergeLibraries, replaceLibraries } from './target-libraries.js';
 
 const WATCHDOG_PERIOD_MS = 100;
@@ -177,6 +178,8 @@ export class CopyRun {
       keys: () => target.keys(),
       write: (db, name, value) => target.write(db, name, value),
       remove: (db, name) => target.remove(db, name),
+      createIndex: (args) => createAtMasters(target, args),
+      dropIndex: (name) => dropAtMasters(target, name),
       writeLibraries: (payload) =>
         this.#mode === 'merge' ? mergeLibraries(target, payload, this.state) : replaceLibraries(target, payload),
     };

@@ -9,9 +9,11 @@
  */
 import { setMaxListeners } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
+import type { IndexArguments } from '../../datatypes/rdb/index-aux.js';
 import type { CommandClient } from '../import-export/export-keys.js';
-import { type CopyState, keyOf, LIBRARIES, splitKey } from './copy-state.js';
+import { type CopyState, isPseudoKey, keyOf, LIBRARIES, splitKey } from './copy-state.js';
 import { Refused } from './errors.js';
+import { IndexCopy, type IndexTarget } from './index-copy.js';
 import { KeyQueue } from './key-queue.js';
 import { BACKLOG_KEYS_MAX, KEYS_IN_FLIGHT_MAX, RETRY_REFUSED_MS, ROUND_PAUSE_MS, SCANNED_KEYS_MAX } from './limits.js';
 import { firstFieldExpiryMs, readKey, type SentValue } from './read-value.js';
@@ -26,6 +28,8 @@ export interface CopySource {
   sizes(): Promise<readonly number[]>;
   /** The reply to `FUNCTION DUMP`. */
   libraries(): Promise<Buffer>;
+  /** The definitions of the search indexes, or the reason why the user may not read them. */
+  indexes(): Promise<readonly IndexArguments[] | Error>;
   /** Yields all keys of a database, possibly with duplicates. */
   names(db: number): AsyncIterable<readonly Buffer[]>;
   /** A client that has selected this database. */
@@ -33,7 +37,7 @@ export interface CopySource {
 }
 
 /** The destination Redis. Methods reject with `Refused` if the failure affects only one key or the libraries. */
-export interface CopyTarget {
+export interface CopyTarget extends IndexTarget {
   /** The newest RDB version that the target is known to support. */
   readonly rdbVersion: number;
   /** Whether the target expires hash fields itself. */
@@ -59,6 +63,7 @@ export class CopySession {
   readonly #source: CopySource;
   readonly #target: CopyTarget;
   readonly #state: CopyState;
+  readonly #indexes: IndexCopy;
   readonly #queue = new KeyQueue();
   readonly #closer = new AbortController();
   /** Databases that have had keys. A notification names no database, so the key is copied in each of these. */
@@ -78,6 +83,7 @@ export class CopySession {
     this.#source = source;
     this.#target = target;
     this.#state = state;
+    this.#indexes = new IndexCopy(target, state);
     this.#databases = new Set(copied);
     setMaxListeners(0, this.#closer.signal);
   }
@@ -158,6 +164,7 @@ export class CopySession {
     if (audits || beganMs - this.#retriedMs > RETRY_REFUSED_MS) await this.#retryRefused();
     await this.#queueExpiredFields();
     await this.#copyLibraries();
+    await this.#indexes.update(await this.#source.indexes());
     if (this.#needsPass) await this.#fullPass();
     await this.#drain();
     this.waitsFor = 'the target';
@@ -192,6 +199,7 @@ export class CopySession {
 
   async #retryRefused(): Promise<void> {
     if (this.#state.refused.has(LIBRARIES)) this.#libraries = undefined;
+    this.#indexes.retryRefused();
     await this.#enqueueKeys([...this.#state.refused.keys()]);
     this.#retriedMs = performance.now();
   }
@@ -206,7 +214,7 @@ export class CopySession {
   async #enqueueKeys(keys: readonly string[]): Promise<void> {
     for (const key of keys) {
       const { db, name } = splitKey(key);
-      if (key !== LIBRARIES) await this.enqueue(db, [name]);
+      if (!isPseudoKey(key)) await this.enqueue(db, [name]);
     }
   }
 

@@ -22,6 +22,8 @@ export class CopyState {
   readonly keptKeys = new Set<string>();
   /** With `--merge`: the function libraries that were copied, which are deleted when the cluster deletes them. */
   copiedLibraries: readonly string[] = [];
+  /** The search indexes that the target may have got from this copy, with their definitions. */
+  readonly copiedIndexes = new Map<string, string>();
 
   get differenceCount(): number {
     return this.refused.size + this.inexact.size;
@@ -37,6 +39,16 @@ export class CopyState {
 
 /** Pseudo-key in `refused` for the function libraries. It cannot collide with a database number. */
 export const LIBRARIES = '\uffff';
+/** Pseudo-key for the list of search indexes, and the prefix of that for a single one. */
+export const ALL_INDEXES = '\ufffe';
+
+export function indexKey(name: string): string {
+  return ALL_INDEXES + name;
+}
+
+export function isPseudoKey(key: string): boolean {
+  return key >= ALL_INDEXES;
+}
 
 /** Builds a key ID: one character for the database number, followed by the latin1 `name`. */
 export function keyOf(db: number, name: string): string {
@@ -49,6 +61,8 @@ export function splitKey(key: string): { readonly db: number; readonly name: Buf
 
 export function describeKey(key: string): string {
   if (key === LIBRARIES) return 'function libraries';
+  if (key === ALL_INDEXES) return 'search indexes';
   const { db, name } = splitKey(key);
+  if (isPseudoKey(key)) return `search index ${JSON.stringify(name.toString())}`;
   return `db ${db} ${JSON.stringify(name.toString())}`;
 }

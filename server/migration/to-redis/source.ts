@@ -3,10 +3,12 @@
 import type { NodeAddress } from '../../client/connection-options.js';
 import type { NodeClient, NodeReply } from '../../client/node-client.js';
 import { withRetries } from '../../client/retry.js';
+import type { IndexArguments } from '../../datatypes/rdb/index-aux.js';
 import { RDB_VERSION } from '../../datatypes/rdb/rdb-codec.js';
 import type { CommandClient } from '../import-export/export-keys.js';
 import { readSnapshot } from '../import-export/key-snapshot.js';
 import { refuseOtherServer } from '../import-export/other-server.js';
+import { readIndexes } from '../import-export/search-indexes.js';
 import { type ClusterNode, nameOf, nodesIn } from './cluster-nodes.js';
 import { Connections } from './connections.js';
 import type { CopySource } from './copy-session.js';
@@ -108,6 +110,10 @@ export class Source implements CopySource {
 
   async libraries(): Promise<Buffer> {
     return accepted(await withRetries(() => this.#control.call('FUNCTION', 'DUMP'))) as Buffer;
+  }
+
+  indexes(): Promise<readonly IndexArguments[] | Error> {
+    return readIndexes((...words) => withRetries(() => this.#control.call(...words)));
   }
 
   database(db: number): Promise<NodeClient> {

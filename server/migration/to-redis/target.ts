@@ -6,6 +6,7 @@ import type { NodeAddress } from '../../client/connection-options.js';
 import type { NodeClient, NodeReply } from '../../client/node-client.js';
 import { withRetries } from '../../client/retry.js';
 import { RDB_VERSION, type Words } from '../../datatypes/rdb/rdb-codec.js';
+import type { Call } from '../import-export/search-indexes.js';
 import { nameOf, nodesIn, type SlotMap, slotMapIn } from './cluster-nodes.js';
 import { Connections } from './connections.js';
 import { accepted, FatalCopyError, Refused } from './errors.js';
@@ -139,6 +140,15 @@ export class RedisTarget {
   /** Runs a command on each master. Rejects if one refuses it. */
   callMasters(...words: Words): Promise<readonly NodeReply[]> {
     return this.#onMasters(async (client) => checked(await withRetries(() => client.call(...words))));
+  }
+
+  /** For each master, a function that runs a command and returns its errors as replies. */
+  masterCalls(): Promise<readonly Call[]> {
+    return this.#onMasters(
+      async (client): Promise<Call> =>
+        (...words) =>
+          withRetries(() => client.call(...words)),
+    );
   }
 
   close(): void {

@@ -5,6 +5,7 @@ import { Semaphore } from '../../../cluster/background/semaphore.js';
 import { type Difference, EXTRA, MISSING, quoted } from '../../types/comparison/difference.js';
 import { UnreadableKey } from '../../types/comparison/key-reader.js';
 import { compareFunctions } from './compare-functions.js';
+import { compareIndexes } from './compare-indexes.js';
 import { type CompareRules, compareKey } from './compare-key.js';
 import type { Dataset } from './dataset.js';
 import { DatasetReader } from './dataset-reader.js';
@@ -14,9 +15,9 @@ import type { Report } from './report.js';
 
 export interface ComparisonRules extends CompareRules {
   readonly recheckDelayMs: number;
-  /** The side that may have keys and libraries that the other lacks. */
+  /** The side that may have keys, libraries and indexes that the other lacks. */
   readonly allowsExtraIn: Difference['onlyIn'];
-  /** Whether search indexes and module values may be missing in the cluster. */
+  /** Whether module values may be missing in the cluster, and search indexes on either side. */
   readonly skipsModules: boolean;
 }
 
@@ -84,13 +85,21 @@ export class Comparison {
   }
 
   async #compareIndexes(): Promise<void> {
-    if (this.#unlessAllowed(MISSING) === undefined) return;
-    const [atSource, inCluster] = await Promise.all([this.#source.searchIndexes(), this.#cluster.searchIndexes()]);
-    for (const index of atSource) {
-      if (inCluster.has(index)) continue;
-      if (this.#rules.skipsModules) this.#report.skip(index);
-      else
-        this.#report.add(index, { verdict: 'different', reason: `${MISSING.reason}, which does not support search` });
+    const observe = (name: string, found: Observation): Observation => {
+      const counted = found instanceof UnreadableKey ? found : this.#unlessAllowed(found);
+      const isSkipped = this.#rules.skipsModules && (counted instanceof UnreadableKey || counted?.isOfModule);
+      if (isSkipped) this.#report.skip(name);
+      return isSkipped ? undefined : counted;
+    };
+    // The rechecks of one moment share a comparison, which reads all indexes.
+    let comparing: ReturnType<typeof compareIndexes> | undefined;
+    const compare = (): ReturnType<typeof compareIndexes> =>
+      (comparing ??= compareIndexes(this.#source, this.#cluster).finally(() => {
+        comparing = undefined;
+      }));
+    for (const [name, found] of await compare()) {
+      const first = observe(name, found);
+      if (first) await this.#startRecheck(name, first, async () => observe(name, (await compare()).get(name)));
     }
   }
 

@@ -9,7 +9,6 @@ import { type InfoFields, readInfo } from '../../client/info-text.js';
 import type { NodeReply } from '../../client/node-client.js';
 import type { ServerClock } from '../../types/comparison/key-reader.js';
 import { SourceNodes } from '../from-redis/source-nodes.js';
-import { listSearchIndexes } from '../import-export/left-behind.js';
 import { type Argument, Connection } from './connection.js';
 import { SCAN_COUNT } from './limits.js';
 
@@ -21,7 +20,6 @@ export class Dataset {
   readonly #seed: Connection;
   readonly #info: InfoFields;
   readonly #timeoutMs: number;
-  /** One connection, or one per master of a Redis Cluster. */
   #servers: readonly Connection[];
   /** Only for a Redis Cluster. `owners` has the master's id and connection for each slot. */
   #cluster: { nodes: SourceNodes; ownerIds: string; owners: readonly Connection[] } | undefined;
@@ -130,11 +128,9 @@ export class Dataset {
     return Promise.all(this.#servers.map((server) => requestOrThrow(server, 0, args, ifUnknown)));
   }
 
-  /** Describes the search indexes of all masters. */
-  async searchIndexes(): Promise<ReadonlySet<string>> {
-    if (this.isCartwheel) return new Set();
-    const lists = this.#servers.map((server) => listSearchIndexes((...words) => server.request(0, words)));
-    return new Set((await Promise.all(lists)).flat());
+  /** One connection, or one per master of a Redis Cluster. */
+  get servers(): readonly Connection[] {
+    return this.#servers;
   }
 
   /** Rejects if the scans may have missed keys or read stale ones. Call it after the comparison. */

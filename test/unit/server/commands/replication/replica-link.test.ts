@@ -24,7 +24,7 @@ test('a replica that never acknowledges the file is sent nothing, and is disconn
   const server = { tracking: { addObserver: async () => undefined, removeObserver: () => undefined } };
   const kind = { fieldTtls: 'unknown', supportsEof: true, acknowledges: true } as const;
   const link = new ReplicaLink(reply as unknown as StreamedReply, kind, 10);
-  const sendFile = async () => ({ databases: new Set([0]), inexact: new Map(), moduleTypes: [] });
+  const sendFile = async () => ({ databases: new Set([0]), inexact: new Map(), moduleTypes: [], indexes: [] });
   // The link's timer does not keep a process alive.
   const keepAlive = setInterval(() => undefined, 1000);
   t.teardown(() => clearInterval(keepAlive));

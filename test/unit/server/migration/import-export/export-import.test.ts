@@ -18,6 +18,7 @@ test('an export limits concurrent requests for large values', async (t) => {
   let inFlight = 0;
   const node = fakeNode((command, argument) => {
     if (command === 'FUNCTION') return appendFooter([]);
+    if (command === 'DYNAMO') return [];
     if (command === 'SELECT') return argument === '0' ? Buffer.from('OK') : new Error('ERR DB index is out of range');
     if (command === 'DBSIZE') return KEYS;
     if (command === 'SCAN') return [Buffer.from('0'), Array.from({ length: KEYS }, (_, at) => Buffer.from(`k${at}`))];
@@ -44,6 +45,7 @@ test('an export retries after CLUSTERDOWN', async (t) => {
   let isMissing = true;
   const node = fakeNode((command, argument) => {
     if (command === 'FUNCTION') return appendFooter([]);
+    if (command === 'DYNAMO') return [];
     if (command === 'SELECT') return argument === '0' ? Buffer.from('OK') : new Error('ERR DB index is out of range');
     if (command === 'DBSIZE') return 1;
     if (command === 'SCAN') return [Buffer.from('0'), [Buffer.from('k')]];

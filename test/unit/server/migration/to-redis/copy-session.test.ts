@@ -36,6 +36,7 @@ class Fixture {
       },
       sizes: async () => [this.size()],
       libraries: async () => Buffer.alloc(0),
+      indexes: async () => [],
       async *names() {
         yield namesIn(cluster);
       },
@@ -54,6 +55,8 @@ class Fixture {
         yield { db: 0, names: namesIn(redis) };
       },
       writeLibraries: async () => undefined,
+      createIndex: async () => undefined,
+      dropIndex: async () => undefined,
       write: async (_db, name) => {
         await this.beforeWrite();
         redis.add(`${name}`);
