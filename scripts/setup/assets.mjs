@@ -1,4 +1,5 @@
 /** Converts the files that are not TypeScript into modules that the server can import. */
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
@@ -30,11 +31,23 @@ export function writeLuaModules(dir) {
  */
 export function writeLuaInterpreter() {
   const binary = require.resolve('wasmoon-lua5.1/dist/liblua5.1.wasm');
-  const bytes = readFileSync(binary, 'base64');
-  const dir = join(DIST, 'server', 'scripting');
-  mkdirSync(dir, { recursive: true });
-  writeFileSync(join(dir, 'liblua.wasm.js'), `export default Buffer.from('${bytes}', 'base64');\n`);
+  writeBinaryModule(join('server', 'scripting', 'liblua.wasm.js'), readFileSync(binary));
   return binary;
+}
+
+/** Assembles the kernel of vector search into a module. It takes another process, because wabt starts asynchronously. */
+export function writeVectorKernel() {
+  const path = join('server', 'search', 'index', 'distances');
+  const binary = join(DIST, `${path}.wasm`);
+  mkdirSync(dirname(binary), { recursive: true });
+  execFileSync(process.execPath, [require.resolve('wabt/bin/wat2wasm'), join(ROOT, `${path}.wat`), '-o', binary]);
+  writeBinaryModule(`${path}.wasm.js`, readFileSync(binary));
+}
+
+/** @param path from `dist` */
+function writeBinaryModule(path, bytes) {
+  mkdirSync(dirname(join(DIST, path)), { recursive: true });
+  writeFileSync(join(DIST, path), `export default Buffer.from('${bytes.toString('base64')}', 'base64');\n`);
 }
 
 /** Builds the console's front end into a module that maps file names to contents. Returns the bundled files. */

@@ -2,7 +2,7 @@
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
-import { writeLuaInterpreter, writeLuaModules, writePage } from './assets.mjs';
+import { writeLuaInterpreter, writeLuaModules, writePage, writeVectorKernel } from './assets.mjs';
 import { bundle, MAIN, NOTICES, PROGRAM_DIR } from './bundle.mjs';
 import { HELPER_DIR, writeHelper } from './helper-modules.mjs';
 import { noticesOf } from './notices.mjs';
@@ -90,6 +90,7 @@ function compile(project) {
   const compiles = runHere(process.execPath, [COMPILER, '--project', project]) === 0;
   // The compiler emits output despite errors, so finish the build and let unaffected tests run.
   writeLuaModules(join(ROOT, 'server'));
+  writeVectorKernel();
   const assets = [writeLuaInterpreter(), ...writePage()];
   writeHelper();
   if (existsSync(MAIN)) writeFileSync(NOTICES, noticesOf([...bundle(), ...assets, ...libraryDirs()]));

@@ -32,3 +32,14 @@ export const PARAMETERS_MAX = 1024;
 /** The arguments of `RETURN`. */
 export const RETURNED_MAX = 1024;
 export const RETURNED_BYTES_MAX = 32 * 1024;
+
+/** The indexed fields of one document. They are copied without a pause, so a larger document is not indexed. */
+export const DOCUMENT_BYTES_MAX = 2 * 1024 * 1024;
+/** The values of those fields. Each item of an array counts, but not each word or tag of a string. */
+export const DOCUMENT_VALUES_MAX = 16_384;
+/** Longer tags are cut, as in Redis, and so are words. */
+export const TERM_BYTES_MAX = 4096;
+/** `SORTBY` compares this much of a string. The index keeps it for every field, because any field can be sorted by. */
+export const SORTED_BYTES_MAX = 256;
+/** The different words and tags that a ranked query finds. Every node reports how many documents have each. */
+export const SCORED_TERMS_MAX = 10_000;

@@ -1,5 +1,7 @@
 /** `GEOADD`, `GEODIST`, `GEOHASH`, `GEOPOS`. Locations are sorted set members with geohashes as scores. */
 
+import { distanceBetween } from '../../datatypes/geo/distances.js';
+import { geohashText, type Position, positionOf, scoreOf } from '../../datatypes/geo/geohash.js';
 import { LOOKED_UP } from '../../datatypes/needed-elements.js';
 import { fixedText } from '../../protocol/resp/number-text.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
@@ -10,8 +12,6 @@ import type { CommandRow } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
 import { onParsed } from '../parsed-row.js';
-import { distanceBetween } from './distances.js';
-import { geohashText, type Position, positionOf, scoreOf } from './geohash.js';
 import { readPosition, readUnit } from './position-arguments.js';
 
 const OPTIONS: ReadonlySet<string> = new Set(['NX', 'XX', 'CH']);

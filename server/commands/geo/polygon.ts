@@ -1,6 +1,6 @@
 /** Polygon geometry. Edges are straight lines in the longitude-latitude plane. */
-import { halfSizeOf } from './distances.js';
-import type { Position } from './geohash.js';
+import { halfSizeOf } from '../../datatypes/geo/distances.js';
+import type { Position } from '../../datatypes/geo/geohash.js';
 import type { Shape } from './search-cells.js';
 
 const RADIANS = Math.PI / 180;

@@ -1,10 +1,10 @@
 /** Parses coordinates and distance units. */
 
+import { LATITUDE_MAX, LONGITUDE_MAX, type Position } from '../../datatypes/geo/geohash.js';
 import { NOT_A_FLOAT, parseDouble } from '../../datatypes/parse-double.js';
 import { fixedText } from '../../protocol/resp/number-text.js';
 import { keyword } from '../arguments/words.js';
 import { fail } from '../command-error.js';
-import { LATITUDE_MAX, LONGITUDE_MAX, type Position } from './geohash.js';
 
 /** Metres per unit. */
 const UNITS: Readonly<Record<string, number>> = { M: 1, KM: 1000, FT: 0.3048, MI: 1609.34 };

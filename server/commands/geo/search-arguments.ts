@@ -1,11 +1,11 @@
 /** Parses geo search arguments. Like Redis, checks the key first and then the options in order. */
 
+import type { Position } from '../../datatypes/geo/geohash.js';
 import { parseDouble } from '../../datatypes/parse-double.js';
 import type { SortedSet } from '../../types/sorted-set/sorted-set.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { positionIn } from './geoadd-geopos-geodist.js';
-import type { Position } from './geohash.js';
 import { polygonOf } from './polygon.js';
 import { readPosition, readUnit } from './position-arguments.js';
 import type { Search } from './search.js';

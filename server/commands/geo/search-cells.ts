@@ -1,6 +1,6 @@
 /** Selects the geohash cells that a search must scan. */
-import { areaAround } from './distances.js';
-import { type Area, areaOf, type Cell, cellOf, type Position } from './geohash.js';
+import { areaAround } from '../../datatypes/geo/distances.js';
+import { type Area, areaOf, type Cell, cellOf, type Position } from '../../datatypes/geo/geohash.js';
 
 /** The search area, in metres: a circle, a box, or a polygon with its bounding box. */
 export interface Shape {

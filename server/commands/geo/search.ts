@@ -1,7 +1,8 @@
 /** Finds the sorted set members within a search area. */
+
+import { distanceBetween, distanceOfLatitudes } from '../../datatypes/geo/distances.js';
+import { type Position, positionOf, scoresOf } from '../../datatypes/geo/geohash.js';
 import type { Member, SortedSet } from '../../types/sorted-set/sorted-set.js';
-import { distanceBetween, distanceOfLatitudes } from './distances.js';
-import { type Position, positionOf, scoresOf } from './geohash.js';
 import { isInside } from './polygon.js';
 import { cellsAround, type Shape } from './search-cells.js';
 
