@@ -50,6 +50,7 @@ import type { Backfill } from './services/backfill.js';
 import type { BlockedClients } from './services/blocking/blocked-clients.js';
 import type { KeyVersions } from './services/blocking/key-versions.js';
 import type { Copies } from './services/copies.js';
+import type { DerivedData } from './services/derived-data.js';
 import type { Evictor } from './services/eviction/evictor.js';
 import { inspectReplicas, type ReplicaState } from './services/inspect-replicas.js';
 import type { ClusterPubSub } from './services/pubsub/cluster-pubsub.js';
@@ -94,6 +95,7 @@ export class ClusterNode {
   readonly clientTimers: ClientTimers;
   readonly timeAdvance: TimeAdvance;
   readonly replica: Replica;
+  readonly derived: DerivedData;
   /** Tracks writes in flight, to apply backpressure to clients. */
   readonly writes: WritesInFlight;
   /** Hinted handoff: writes held for unreachable nodes. */
@@ -177,6 +179,7 @@ export class ClusterNode {
     this.counters = base.counters;
     this.hybridClock = base.hybridClock;
     this.replica = base.replica;
+    this.derived = base.derived;
     this.peers = base.peers;
     this.queries = base.queries;
     this.clock = base.world.clock;

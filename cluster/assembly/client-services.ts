@@ -129,13 +129,13 @@ export function assembleFsync({ queries, replica, sync }: NodeBase): ReplicaFsyn
 }
 
 export function assembleHealth(
-  { gossip, isFirstStart, keyspaces, membership, peers, reachedPeerCount, replica, world }: NodeBase,
+  { derived, gossip, isFirstStart, keyspaces, membership, peers, reachedPeerCount, replica, world }: NodeBase,
   { hints, leaders, quorum }: QuorumServices,
   strict: Strict,
   { rebalancer }: RepairServices,
   catchUp: CatchUp,
 ) {
-  const view = { catchUp, keyspaces, routes: quorum.routes, leaders, membership };
+  const view = { catchUp, derived, keyspaces, routes: quorum.routes, leaders, membership };
   const readiness = new Readiness({
     ...view,
     peers,

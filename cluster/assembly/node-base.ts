@@ -7,6 +7,7 @@ import { Peers } from '../membership/peers.js';
 import { type NodeOptions, wireOf } from '../options.js';
 import { ClusterKeys, deriveKeys } from '../replicated-config/cluster-keys.js';
 import type { Partition } from '../ring/slots.js';
+import { DerivedData } from '../services/derived-data.js';
 import { SizeLimits } from '../size-limits.js';
 import type { StartupState } from '../startup.js';
 import { sharedSync } from '../storage/disk/sync-store.js';
@@ -27,6 +28,7 @@ export interface NodeBase extends StartupState {
   readonly gossip: GossipMembership | undefined;
   readonly clusterKeys: ClusterKeys;
   readonly replica: Replica;
+  readonly derived: DerivedData;
   readonly sync: ReturnType<typeof sharedSync>;
   readonly counters: Counters;
   readonly queries: Queries;
@@ -82,6 +84,7 @@ export function assembleBase(startup: StartupState, options: NodeOptions): NodeB
     gossip: membership instanceof GossipMembership ? membership : undefined,
     clusterKeys,
     replica,
+    derived: new DerivedData(),
     sync: sharedSync(store, () => world.clock.nowMs()),
     counters: new Counters(),
     queries,

@@ -99,7 +99,8 @@ export class RepairServices {
     const { retireAfterMs } = options;
     const { votesOn } = strict;
     const awaitsVote = (group: ReplicationGroup): boolean => strict.voterState(group) === 'pending';
-    const isReadyFor = (partition: Partition): boolean => large.preloader.isReadyFor(partition);
+    const isReadyFor = (partition: Partition): boolean =>
+      large.preloader.isReadyFor(partition) && !base.derived.awaits(partition);
     this.rebalancer = isElastic(membership)
       ? new Rebalancer({ ...handoff, world, forest, membership, votesOn, awaitsVote, isReadyFor }, hints, {
           retireAfterMs,

@@ -16,8 +16,10 @@ import type { NodeId } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 import type { Replica } from '../storage/replica/replica.js';
 import type { Strict } from '../strict/strict.js';
+import type { DerivedData } from './derived-data.js';
 
 interface CopiesDependencies {
+  readonly derived: DerivedData;
   readonly membership: Membership;
   readonly keyspaces: Pick<Keyspaces, 'ns' | 'rows'>;
   readonly catchUp: Pick<CatchUp, 'awaits' | 'lacksRejectedWrites'>;
@@ -47,12 +49,12 @@ export class Copies {
     return targets.slice(0, written).flatMap((target) => (this.#isComplete(target, group) ? target.id : []));
   }
 
-  /** The partitions of which this node has a complete copy, for keyspaces with N = `n`. */
+  /** The partitions of which this node has a complete copy, for keyspaces with N = `n`, and all derived data. */
   own(n: number): Partition[] {
-    const { membership, routes, strict } = this.deps;
+    const { derived, membership, routes, strict } = this.deps;
     const self = { id: membership.self.id, peer: undefined };
     const counts = (group: ReplicationGroup): boolean =>
-      this.#isComplete(self, group) && strict.voterState(group) !== 'pending';
+      this.#isComplete(self, group) && strict.voterState(group) !== 'pending' && !derived.awaits(group.partition);
     return routes.own(n).filter((partition) => counts({ partition, n }));
   }
 

@@ -19,6 +19,7 @@ import { canAcknowledge } from '../quorum/write-rule.js';
 import type { CatchUp } from '../repair/anti-entropy/catch-up.js';
 import type { RefillProgress } from '../repair/rebalance/refill.js';
 import type { Partition } from '../ring/slots.js';
+import type { DerivedData } from './derived-data.js';
 import { FOUNDING_MS_MAX } from './limits.js';
 
 export interface Unready {
@@ -39,6 +40,7 @@ interface ReadinessDependencies extends Pick<ReadDependencies, 'keyspaces' | 'ro
     | 'yieldsForSpace'
   >;
   readonly membership: Membership;
+  readonly derived: DerivedData;
   readonly peers: Pick<PeerSet, 'values'>;
   readonly clock: Clock;
   readonly isFirstStart: boolean;
@@ -66,6 +68,7 @@ const BY_MEMBER_STATE: Readonly<Partial<Record<MemberState, Unready>>> = {
 const STOPPING: Unready = { state: 'draining', reason: 'this node is shutting down' };
 const CATCHING_UP: Unready = { state: 'starting', reason: 'this node is catching up on missed writes' };
 const FOUNDING: Unready = { state: 'starting', reason: 'this new node is waiting for all nodes to catch up' };
+const INDEXING: Unready = { state: 'starting', reason: 'this node is rebuilding its search indexes' };
 const BECOMING_STRICT: Unready = { state: 'starting', reason: 'the default keyspace is not strict yet' };
 
 export class Readiness {
@@ -87,7 +90,8 @@ export class Readiness {
       this.#checkQuorums() ??
       refilling(refill()) ??
       (this.#awaitsCatchUp() ? CATCHING_UP : undefined) ??
-      (this.#awaitsFounders() ? FOUNDING : undefined);
+      (this.#awaitsFounders() ? FOUNDING : undefined) ??
+      (this.deps.derived.isRebuilding() ? INDEXING : undefined);
     this.#hasBeenReady ||= unready === undefined;
     return unready;
   }

@@ -6,7 +6,7 @@ import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
 import { type Store, StoreError } from '../ports/store.js';
 import type { ReplicationGroup } from '../repair/rebalance/roles.js';
-import { type Address, isElement } from '../ring/address.js';
+import { type Address, isElement, type KeyCursor } from '../ring/address.js';
 import { normalizedValue } from '../updates/strict-value.js';
 import { siblingCount } from '../versioning/encoded.js';
 import type { QueryResponder } from '../wire/queries.js';
@@ -131,6 +131,11 @@ export class Strict implements StrictKeys, BackgroundTask {
     if (!this.isOn) return false;
     const { prefixes } = this.#transition;
     return nOfKey(prefixes, prefix) > 0 || [...prefixes].some(([inner, n]) => n > 0 && inner.startsWith(prefix));
+  }
+
+  /** The keys whose local replica may lack a committed write, because a prepared one has not been applied. */
+  unappliedKeys(): KeyCursor[] {
+    return this.#voting.unappliedKeys();
   }
 
   blocker(address: Address): Failure | undefined {

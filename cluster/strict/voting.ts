@@ -4,7 +4,7 @@
  */
 
 import { decode, encode } from '../bytes/codecs.js';
-import type { Address } from '../ring/address.js';
+import { type Address, type KeyCursor, parseAddressName } from '../ring/address.js';
 import { isLiveRecord } from '../storage/cache/record.js';
 import { highestCounter } from '../versioning/encoded.js';
 import type { StrictRows } from './disk.js';
@@ -76,6 +76,11 @@ export class Voting {
   /** Whether the local replica may be missing a committed write to the key. */
   mayLack({ name }: Address): boolean {
     return this.#unapplied.has(name);
+  }
+
+  /** The keys for which `mayLack` is true. */
+  unappliedKeys(): KeyCursor[] {
+    return Array.from(this.#unapplied.keys(), parseAddressName);
   }
 
   prepares(): Iterable<OpenPrepare> {

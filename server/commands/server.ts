@@ -209,6 +209,7 @@ export class Server {
     this.#redirectSender.close();
     this.#redirectReceiver.close();
     this.insight.close();
+    this.search.close();
     this.disk.close();
     this.unsaved.close();
     this.lostPeers.close();

@@ -376,6 +376,20 @@ export const OPTION_ROWS = [
     'How long a read or write waits for replicas. Busy nodes that still respond get up to five times as long.',
   ),
   row(
+    'search-timeout-ms',
+    milliseconds(1, 3_600_000),
+    30_000,
+    'How long a search may take, including its wait for an index that is being built. It then fails, and never returns a partial result.',
+    { mutable: true },
+  ),
+  row(
+    'search-maxmemory',
+    size(0, 1024 * GB),
+    0,
+    "Memory limit for the search indexes of a node, in addition to `maxmemory`. 0 means a quarter of the machine's memory. Beyond it, the node frees its largest index and rebuilds it once it fits. Searches that need that index fail with `OOM`, and writes continue.",
+    { mutable: true },
+  ),
+  row(
     'peer-timeout-ms',
     milliseconds(SILENT_MAX_MS, PEER_TIMEOUT_MS_MAX),
     SILENT_MAX_MS,

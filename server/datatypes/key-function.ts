@@ -36,6 +36,7 @@ import {
   WAS_MISSING,
 } from './key-facts.js';
 import { type KeyFunction, NOT_NEXT } from './key-type.js';
+import { fieldsCommand, LARGE_FIELDS } from './large-fields.js';
 import { ANY_ELEMENT, type NeededElements } from './needed-elements.js';
 import { CHECKSUM, encodeSample, MOMENT, SAMPLE } from './sample.js';
 import { eachOf, joined } from './work.js';
@@ -279,6 +280,7 @@ export function commandSetOf(functions: ReadonlyMap<string, NamedFunction>): Com
       while (args.length < count) args.push(reader.bytes());
       const requested = reader.isAtEnd() ? REQUESTED.nothing : reader.u8();
       const name = args.length === 0 ? '' : binaryText(args[0]).toLowerCase();
+      if (name === LARGE_FIELDS) return fieldsCommand(args, bytes);
       const fn = functions.get(name);
       return fn
         ? new KeyRequest(fn, args, resp, undefined, requested)

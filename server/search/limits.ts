@@ -43,3 +43,41 @@ export const TERM_BYTES_MAX = 4096;
 export const SORTED_BYTES_MAX = 256;
 /** The different words and tags that a ranked query finds. Every node reports how many documents have each. */
 export const SCORED_TERMS_MAX = 10_000;
+/** A slice of search work. The count of steps matters in simulations, where no time passes during a slice. */
+export const SLICE_US_MIN = 2000;
+export const SLICE_US_MAX = 10_000;
+export const SLICE_STEPS_MAX = 256;
+/** How long changed keys wait for others, unless a search needs them. */
+export const FEED_DELAY_MS = 20;
+/** The pause after a failed read, and between the checks of an index that does not fit into memory. */
+export const FEED_RETRY_MS = 250;
+/** One step indexes rows of this size. Each row counts as `KEY_READ_BYTES` larger. */
+export const FEED_STEP_BYTES = 16 * 1024;
+export const KEY_READ_BYTES = 160;
+export const REMOVALS_PER_STEP = 256;
+/** The dirty keys of one index, each counted as `DIRTY_KEY_BYTES` longer. Beyond it, partitions are scanned again. */
+export const DIRTY_BYTES_MAX = 32 * 1024 * 1024;
+export const DIRTY_KEY_BYTES = 140;
+/** Concurrent scans of the store, for all indexes together. */
+export const SCANS_MAX = 4;
+/** A round or a scan reads this many keys from the store at once. */
+export const FETCHED_KEYS_MAX = 32;
+/** A key that still lacks rows after this many fetches is read with a quorum. */
+export const FETCHES_PER_KEY_MAX = 8;
+/** The page size in which a large hash without indexed fields is searched for any field. */
+export const VISIBLE_SEARCH_ROWS = 16;
+/** If the clock goes back further, keys that had expired are indexed again. */
+export const CLOCK_SETBACK_MS_MAX = 1000;
+/** A leaf of a `VersionTable`. */
+export const LEAF_KEYS_MAX = 256;
+/** The memory of a key in a `VersionTable`, without its name, and of its deadline. */
+export const KEY_ENTRY_BYTES = 150;
+export const DEADLINE_BYTES = 24;
+/** After a rebuild has run out of memory, the next one waits this many times as long as that took. */
+export const REBUILD_PAUSE_FACTOR = 20;
+/** The other indexes must shrink by this share before a rebuild is worth trying. */
+export const FREED_SHARE_MIN = 0.05;
+/** A larger hash is returned only in parts. */
+export const RETURNED_FIELDS_MAX = 20_000;
+/** How often a read starts again because its hash has turned large or small. */
+export const DOCUMENT_READS_MAX = 4;

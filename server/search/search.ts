@@ -2,18 +2,46 @@
 
 import type { ClusterNode } from '../../cluster/node.js';
 import type { Log } from '../../cluster/ports/log.js';
+import type { Random } from '../../cluster/ports/random.js';
+import type { Timers } from '../../cluster/ports/timers.js';
+import { searchBytesMax, searchHeapBytesMax } from '../config/search-bytes.js';
+import type { Settings } from '../config/settings.js';
 import { parseDefinition } from './definition/parse-definition.js';
+import { LocalIndexes } from './feed/local-indexes.js';
+import { WorkScheduler } from './feed/work-scheduler.js';
 import { IndexRegistry } from './registry/index-registry.js';
 
 interface SearchParts {
   readonly node: ClusterNode;
   readonly log: Log;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly settings: Settings;
 }
 
 export class Search {
   readonly registry: IndexRegistry;
+  readonly indexes: LocalIndexes;
+  readonly #scheduler: WorkScheduler;
 
-  constructor({ node, log }: SearchParts) {
+  constructor({ node, log, timers, random, settings }: SearchParts) {
     this.registry = new IndexRegistry(node, parseDefinition, log);
+    this.#scheduler = new WorkScheduler(node.clock, timers);
+    this.indexes = new LocalIndexes({
+      node,
+      log,
+      timers,
+      random,
+      registry: this.registry,
+      scheduler: this.#scheduler,
+      bytesMax: () => searchBytesMax(settings.config.searchMaxmemory),
+      heapBytesMax: searchHeapBytesMax(),
+    });
+    settings.onChange(() => this.indexes.limitChanged());
+  }
+
+  close(): void {
+    this.indexes.close();
+    this.#scheduler.close();
   }
 }

@@ -10,7 +10,7 @@ export type Selected = Buffer | number | boolean | null | typeof OBJECT | readon
 
 /** A parsed identifier. Only the type that made it knows what else it holds. */
 export interface Selector {
-  /** Binary string. */
+  /** Binary string. If the type can have a row for each element, it is the name of an element. */
   readonly identifier: string;
 }
 

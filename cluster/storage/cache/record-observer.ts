@@ -34,6 +34,12 @@ export interface RecordObserver {
   changed(key: ObservedKey, before: number, after: number): void;
 }
 
+/**
+ * HOT PATH. Called with each `RecordObserver.changed`, in the middle of the write. It may keep only the row's address,
+ * and must not use the replica.
+ */
+export type ChangeListener = (row: Pick<Address, 'db'> & { readonly address: Address }) => void;
+
 export const UNOBSERVED: RecordObserver = {
   begin: () => undefined,
   found: () => undefined,

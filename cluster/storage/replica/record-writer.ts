@@ -40,7 +40,7 @@ import {
   RECORD_TRAILER_BYTES,
   resetTrailer,
 } from '../cache/record.js';
-import type { RecordObserver } from '../cache/record-observer.js';
+import type { ChangeListener, ObservedKey, RecordObserver } from '../cache/record-observer.js';
 import {
   BUFFER,
   type Durability,
@@ -116,6 +116,7 @@ export class RecordWriter {
   readonly written = { tombstones: 0, expiring: 0, overCollections: 0, changes: 0 };
   /** Called synchronously when a key that was absent or deleted is written. */
   keyAdded: KeyAdded = () => undefined;
+  rowChanged: ChangeListener | undefined;
   /** Whether there is a listener for client-side caching, the only one that needs `isCleanup`. */
   isTracked = false;
   /** Called synchronously for each written row. Undefined if there are no listeners. */
@@ -241,7 +242,7 @@ export class RecordWriter {
     const fingerprint = replaced === undefined ? 0 : versionFingerprint(replaced) | 0;
     const bytes = ENTRY_OVERHEAD_BYTES + key.length + record.length;
     const isCleanup = this.#isCleanup(address, replaced, record);
-    this.#observer.changed(row, fingerprint, row.fingerprint);
+    this.#changed(row, fingerprint, row.fingerprint);
     if (replaced !== undefined) {
       const liveness = livenessOf(replaced);
       if (!this.#watermarks.isFlushed(db, replaced)) this.#counts.add(partition, db, liveness, -1);
@@ -447,7 +448,7 @@ export class RecordWriter {
     isCleanup: boolean,
   ): void {
     entry.fingerprint = versionFingerprint(record) | 0;
-    this.#observer.changed(entry, fingerprint, entry.fingerprint);
+    this.#changed(entry, fingerprint, entry.fingerprint);
     this.#cache.wrote(entry, record, bytesBefore);
     this.#queue.changed(entry, bytesBefore);
     this.#countWritten(entry, entry.liveness, entry.bytes);
@@ -495,8 +496,13 @@ export class RecordWriter {
     if (seen.size > 0) this.#collections.hide(entry, seen);
   }
 
+  #changed(row: ObservedKey & { readonly address: Address }, before: number, after: number): void {
+    this.#observer.changed(row, before, after);
+    this.rowChanged?.(row);
+  }
+
   #recordRemoval(entry: Entry, record: Buffer | undefined): void {
-    this.#observer.changed(entry, fingerprintOf(entry, record), 0);
+    this.#changed(entry, fingerprintOf(entry, record), 0);
     if (record !== undefined) this.#size.changed(entry.partition, -entry.bytes);
     if (record !== undefined && entry.liveness === DEAD) this.#size.deadChanged(entry.partition, -entry.bytes);
     entry.fingerprint = 0;

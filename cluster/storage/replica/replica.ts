@@ -26,7 +26,7 @@ import {
   trailerOf,
 } from '../cache/record.js';
 import { SHARED_CHUNK_BYTES_MAX } from '../cache/record-memory.js';
-import { type RecordObserver, UNOBSERVED } from '../cache/record-observer.js';
+import { type ChangeListener, type RecordObserver, UNOBSERVED } from '../cache/record-observer.js';
 import { resizeCache } from '../cache/resize-cache.js';
 import type { Space } from '../cache/space.js';
 import {
@@ -433,6 +433,11 @@ export class Replica {
   /** Sets the listener that is called synchronously when a key is created on this node. */
   onKeyAdded(listener: KeyAdded): void {
     this.#writer.keyAdded = listener;
+  }
+
+  /** Sets the listener for each row that is written or removed. Undefined removes it. */
+  onRowChanged(listener: ChangeListener | undefined): void {
+    this.#writer.rowChanged = listener;
   }
 
   /** Sets the listener for `purpose`, called synchronously for each written row. Undefined removes it. */

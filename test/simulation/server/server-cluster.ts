@@ -1,6 +1,7 @@
 /** A simulated cluster whose machines run the whole server. */
 import assert from 'node:assert/strict';
 import type { ClusterNode } from '../../../cluster/node.js';
+import type { Server } from '../../../server/commands/server.js';
 import type { ClientSocket } from '../../../server/net/connection/connection.js';
 import { isCaughtUp } from '../leaks.js';
 import type { Machine } from '../machine.js';
@@ -18,6 +19,7 @@ const UNTHROTTLED_RATE = 50_000;
 export interface RunningServer {
   readonly machine: Machine;
   readonly process: InterruptibleProcess;
+  readonly server: Server;
   accept(socket: ClientSocket): void;
   /** Completes the requests in flight and closes the connections. */
   close(): Promise<void>;
@@ -138,6 +140,7 @@ export class ServerCluster {
     this.#running.set(machine, {
       machine,
       process,
+      server,
       accept: (socket) => void (isClosing ? socket.destroy() : listener.adopt(socket)),
       async close() {
         isClosing = true;

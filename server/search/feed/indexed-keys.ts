@@ -1,0 +1,85 @@
+/** HOT PATH. All that one index has derived from the replica's rows. */
+
+import type { IndexDefinition } from '../definition/definition.js';
+import { documentOf, IndexingFailure } from '../documents/document.js';
+import { DocumentIndex } from '../index/document-index.js';
+import { DEADLINE_BYTES, KEY_ENTRY_BYTES } from '../limits.js';
+import type { Work } from '../work.js';
+import { DeadlineHeap } from './deadline-heap.js';
+import type { KeyReading } from './key-reading.js';
+import { type EntryState, type KeyEntry, VersionTable } from './version-table.js';
+
+export class IndexedKeys {
+  readonly index: DocumentIndex;
+  readonly versions: VersionTable;
+  readonly deadlines = new DeadlineHeap<KeyEntry>();
+  /** See `KeyReading.isUnsure`. */
+  readonly unsure = new Set<KeyEntry>();
+  /** See `ReadSource`. */
+  readonly knownFields = new Map<string, string>();
+  /** The latest deadline that the index treats as passed. */
+  expiredUpToMs = 0;
+  lastFailure: { readonly key: string; readonly reason: string } | undefined;
+
+  constructor(
+    private readonly definition: IndexDefinition,
+    shardCount: number,
+    seed: number,
+  ) {
+    this.index = new DocumentIndex(definition, { seed });
+    this.versions = new VersionTable(shardCount);
+  }
+
+  get bytes(): number {
+    return this.index.bytes + this.#ownBytes;
+  }
+
+  /** The part of `bytes` that is on V8's heap. */
+  get heapBytes(): number {
+    return this.index.heapBytes + this.#ownBytes;
+  }
+
+  get #ownBytes(): number {
+    const { size, keyBytes } = this.versions;
+    return size * KEY_ENTRY_BYTES + keyBytes + this.deadlines.size * DEADLINE_BYTES;
+  }
+
+  /**
+   * Uses the reading's content only in its first step. The digest changes in the same step as the index. Updates of one
+   * key must not overlap. Throws `SearchError` if memory cannot be allocated.
+   */
+  *update(key: string, shard: number, reading: KeyReading, epoch: number): Work<void> {
+    const { version, document: stored, deadlines } = reading;
+    const known = this.versions.find(shard, key);
+    if (deadlines.lastMs > this.expiredUpToMs) this.expiredUpToMs = deadlines.lastMs;
+    if (version === undefined) {
+      if (known !== undefined) this.remove(known);
+      return;
+    }
+    const documentVersion = (stored?.version ?? 0) | 0;
+    let state: EntryState = 'invisible';
+    if (stored !== undefined && known?.documentVersion === documentVersion) state = known.state;
+    if (stored !== undefined && state === 'invisible') {
+      const document = documentOf(this.definition, stored);
+      if (document instanceof IndexingFailure) this.lastFailure = { key, reason: document.reason };
+      else yield* this.index.put(document, shard);
+      state = document instanceof IndexingFailure ? 'failure' : 'document';
+    }
+    if (known?.state === 'document' && state !== 'document') this.index.delete(key);
+    const entry = known ?? this.versions.add(shard, key);
+    entry.documentVersion = documentVersion;
+    entry.epoch = epoch;
+    this.versions.update(entry, version, state);
+    this.deadlines.set(entry, deadlines.nextMs);
+    if (reading.isUnsure) this.unsure.add(entry);
+    else if (this.unsure.size > 0) this.unsure.delete(entry);
+  }
+
+  remove(entry: KeyEntry): void {
+    if (entry.state === 'document') this.index.delete(entry.key);
+    this.versions.remove(entry);
+    this.deadlines.set(entry, Number.POSITIVE_INFINITY);
+    if (this.unsure.size > 0) this.unsure.delete(entry);
+    if (this.knownFields.size > 0) this.knownFields.delete(entry.key);
+  }
+}

@@ -1,0 +1,139 @@
+/** HOT PATH. Reads keys and indexes them, in the scheduler's slices. */
+
+import type { Semaphore } from '../../../cluster/background/semaphore.js';
+import type { ClusterNode } from '../../../cluster/node.js';
+import type { Log } from '../../../cluster/ports/log.js';
+import type { Random } from '../../../cluster/ports/random.js';
+import type { Timers } from '../../../cluster/ports/timers.js';
+import type { Address } from '../../../cluster/ring/address.js';
+import type { Partition } from '../../../cluster/ring/slots.js';
+import type { IndexDefinition } from '../definition/definition.js';
+import { FEED_STEP_BYTES, FETCHED_KEYS_MAX, KEY_READ_BYTES, REMOVALS_PER_STEP } from '../limits.js';
+import { SearchError } from '../search-error.js';
+import type { Work } from '../work.js';
+import { IndexedKeys } from './indexed-keys.js';
+import { LocalRead, type ReadSource } from './local-read.js';
+import type { Shards } from './shards.js';
+import { wholeShard } from './version-table.js';
+import { CANCELLED, type WorkScheduler } from './work-scheduler.js';
+
+/** What all indexes of a node share. */
+export interface FeedDependencies {
+  readonly node: Pick<ClusterNode, 'replica' | 'keyspaces' | 'clock' | 'routes' | 'strict'>;
+  readonly shards: Shards;
+  readonly scheduler: WorkScheduler;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly log: Log;
+  /** Limits the concurrent scans of the store. */
+  readonly scans: Semaphore;
+}
+
+export interface MemoryListener {
+  /** Called after each step in which the index may have grown. */
+  checkMemory(): void;
+  /** Called if memory could not be allocated. It must stop the indexer. */
+  outOfMemory(): void;
+}
+
+export class Indexer {
+  readonly keys: IndexedKeys;
+  /** By partition: how often it has been scanned. */
+  readonly #epochs: Uint32Array;
+  readonly #source: ReadSource;
+  #isStopped = false;
+  #isCompacting = false;
+
+  constructor(
+    private readonly deps: FeedDependencies,
+    definition: IndexDefinition,
+    private readonly memory: MemoryListener,
+  ) {
+    this.keys = new IndexedKeys(definition, deps.shards.count, deps.random.bytes(4).readUInt32LE(0));
+    this.#epochs = new Uint32Array(deps.shards.partitionCount);
+    this.#source = { node: deps.node, definition, knownFields: this.keys.knownFields };
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  readOf(address: Address, record?: Buffer): LocalRead {
+    return new LocalRead(this.#source, address, record);
+  }
+
+  /** Indexes keys until `next` returns undefined. Concurrent calls must not share a key. */
+  async index(next: () => LocalRead | undefined): Promise<void> {
+    let waiting: LocalRead[] = [];
+    do {
+      const fetched = waiting;
+      waiting = [];
+      await this.#run(this.#indexAtHand(() => fetched.pop() ?? next(), waiting));
+      if (waiting.length > 0) await Promise.all(waiting.map((read) => read.fetch()));
+    } while (waiting.length > 0 && !this.#isStopped);
+    void this.#compact();
+  }
+
+  /** Call before scanning the partition. */
+  beginEpoch(partition: Partition): void {
+    this.#epochs[partition]++;
+  }
+
+  /** Removes the keys that a complete scan has not found. */
+  async removeUnseen(partition: Partition): Promise<void> {
+    if (this.hasKeys(partition)) await this.#run(this.#removeUnseen(partition));
+  }
+
+  hasKeys(partition: Partition): boolean {
+    return this.#shardsOf(partition).some((range) => this.keys.versions.digest(range).count > 0);
+  }
+
+  /** Stops early once `waiting` is full of keys that need a fetch. */
+  *#indexAtHand(next: () => LocalRead | undefined, waiting: LocalRead[]): Work<void> {
+    let bytes = 0;
+    for (let read = next(); read !== undefined; read = next()) {
+      const { address } = read;
+      const reading = read.attempt();
+      if (reading !== undefined)
+        yield* this.keys.update(address.key, this.deps.shards.of(address), reading, this.#epochs[address.partition]);
+      else if (waiting.push(read) === FETCHED_KEYS_MAX) break;
+      bytes += KEY_READ_BYTES + read.bytes;
+      if (bytes < FEED_STEP_BYTES) continue;
+      bytes = 0;
+      this.memory.checkMemory();
+      yield;
+    }
+    this.memory.checkMemory();
+  }
+
+  *#removeUnseen(partition: Partition): Work<void> {
+    let visited = 0;
+    for (const range of this.#shardsOf(partition)) {
+      for (const entry of this.keys.versions.each(range)) {
+        if (entry.epoch !== this.#epochs[partition]) this.keys.remove(entry);
+        if (++visited % REMOVALS_PER_STEP === 0) yield;
+      }
+    }
+  }
+
+  #shardsOf(partition: Partition) {
+    const { shards } = this.deps;
+    return shards.classes.map((_, classIndex) => wholeShard(shards.at(classIndex, partition)));
+  }
+
+  async #compact(): Promise<void> {
+    if (this.#isCompacting) return;
+    this.#isCompacting = true;
+    while (this.keys.index.needsCompaction && !this.#isStopped) await this.#run(this.keys.index.compact());
+    this.#isCompacting = false;
+  }
+
+  async #run(work: Work<void>): Promise<void> {
+    try {
+      if ((await this.deps.scheduler.run(work, () => this.#isStopped)) === CANCELLED) this.stop();
+    } catch (error) {
+      if (!(error instanceof SearchError)) throw error;
+      if (!this.#isStopped) this.memory.outOfMemory();
+    }
+  }
+}

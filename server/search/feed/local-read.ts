@@ -1,0 +1,149 @@
+/**
+ * HOT PATH. Reads one key from the local replica, without filling its cache or marking the key as used. Rows that are
+ * not in memory are fetched first. The key is then read in one step, so that no write appears in part.
+ */
+
+import type { KeyState } from '../../../cluster/collections/data-type.js';
+import { keyStateOf } from '../../../cluster/collections/key-state.js';
+import type { ClusterNode } from '../../../cluster/node.js';
+import { StoreError } from '../../../cluster/ports/store.js';
+import type { Address } from '../../../cluster/ring/address.js';
+import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
+import type { LargeHeader } from '../../../cluster/versioning/large-collection.js';
+import type { IndexDefinition } from '../definition/definition.js';
+import { FEED_RETRY_MS, FETCHES_PER_KEY_MAX, KEY_READ_BYTES, VISIBLE_SEARCH_ROWS } from '../limits.js';
+import { type ElementRows, type KeyReading, NO_VALUE, readKey, visibleElement } from './key-reading.js';
+
+export interface ReadSource {
+  readonly node: Pick<ClusterNode, 'replica' | 'keyspaces' | 'clock'>;
+  readonly definition: IndexDefinition;
+  /** By key: the field that last proved that a large hash is not empty. */
+  readonly knownFields: Map<string, string>;
+}
+
+/** What the last attempt lacked. */
+type Lack = { readonly rows: readonly Address[] } | { readonly header: LargeHeader; readonly held: KeyState };
+
+export class LocalRead implements ElementRows {
+  /** The size of the rows that the last attempt has read. */
+  bytes = 0;
+  /** By address name. A row in the cache is at least as new. */
+  #fetched: Map<string, ObjectBytes | null> | undefined;
+  #lack: Lack | undefined;
+  #fetches = 0;
+  #hasFailed = false;
+  #hasNoVisibleRow = false;
+
+  /** `record` is the key's own row, if the caller has it. */
+  constructor(
+    private readonly source: ReadSource,
+    readonly address: Address,
+    private readonly record?: Buffer,
+  ) {}
+
+  /** Returns undefined if `fetch` is needed. The document's content is valid only until the replica is written. */
+  attempt(): KeyReading | undefined {
+    const { address } = this;
+    const { node, definition } = this.source;
+    if (this.#hasFailed) return unreadable(node.clock.nowMs());
+    const held = this.#row(address);
+    const object = held === undefined ? this.record : held;
+    if (object === null) return NO_VALUE;
+    if (object === undefined) {
+      this.#lack = { rows: [address] };
+      return undefined;
+    }
+    this.bytes = object.length;
+    return readKey(definition, address.key, object, keyStateOf(node, address, object, node.clock.nowMs()), this);
+  }
+
+  /** Never rejects. */
+  async fetch(): Promise<void> {
+    const lack = this.#lack;
+    if (lack === undefined || ++this.#fetches > FETCHES_PER_KEY_MAX) this.#hasFailed = true;
+    else if ('rows' in lack) await Promise.all(lack.rows.map((row) => this.#fetchRow(row)));
+    else await this.#findVisible(lack.header, lack.held).catch((error) => this.#storeFailed(error));
+  }
+
+  named(names: readonly string[]): (ObjectBytes | null)[] | undefined {
+    const addresses = names.map((name) => this.address.element(name));
+    const rows = addresses.map((address) => this.#row(address));
+    for (const row of rows) this.bytes += KEY_READ_BYTES + (row?.length ?? 0);
+    if (rows.every((row) => row !== undefined)) return rows;
+    // The rows that are cached now may be evicted before the next attempt.
+    this.#lack = { rows: this.record === undefined ? [this.address, ...addresses] : addresses };
+    return undefined;
+  }
+
+  anyVisible(header: LargeHeader, held: KeyState): ObjectBytes | null | undefined {
+    const { knownFields } = this.source;
+    const { address } = this;
+    const name = knownFields.get(address.key);
+    if (name !== undefined) {
+      const row = this.named([name])?.[0];
+      if (row === undefined || (row !== null && visibleElement(name, row, header, held) !== undefined)) return row;
+      knownFields.delete(address.key);
+    }
+    if (this.#hasNoVisibleRow || this.#isKnownEmpty(header)) return null;
+    this.#lack = { header, held };
+    return undefined;
+  }
+
+  /** The counts spare a scan of the rows that a deletion has left. They must get only the current header. */
+  #isKnownEmpty({ hidden }: LargeHeader): boolean {
+    const { replica } = this.source.node;
+    if (replica.inspect(this.address) === undefined) return false;
+    replica.elements.hide(this.address, hidden);
+    return replica.elements.knownSummary(this.address)?.count === 0;
+  }
+
+  #row(address: Address): ObjectBytes | null | undefined {
+    const { replica } = this.source.node;
+    const cached = replica.inspect(address);
+    if (cached === undefined) return this.#fetched?.get(address.name);
+    return cached && (replica.survivorsOf(address.db, cached) ?? null);
+  }
+
+  #keep({ name }: Address, object: ObjectBytes | null): void {
+    this.#fetched ??= new Map();
+    this.#fetched.set(name, object);
+  }
+
+  #fetchRow(address: Address): Promise<void> {
+    return new Promise((resolve) => {
+      this.source.node.replica.readWithoutCaching(address, {
+        loaded: (failure, object) => {
+          this.#hasFailed ||= failure !== undefined;
+          this.#keep(address, object === undefined ? null : Buffer.from(object));
+          resolve();
+        },
+      });
+    });
+  }
+
+  async #findVisible(header: LargeHeader, held: KeyState): Promise<void> {
+    const { knownFields, node } = this.source;
+    const { address } = this;
+    for (let from: string | undefined = ''; from !== undefined; ) {
+      const { elements, next } = await node.replica.elements.page(address, from, VISIBLE_SEARCH_ROWS);
+      const found = elements.find(({ name, object }) => visibleElement(name, object, header, held) !== undefined);
+      if (found !== undefined) {
+        knownFields.set(address.key, found.name);
+        this.#keep(address.element(found.name), found.object);
+        return;
+      }
+      from = next;
+    }
+    this.#hasNoVisibleRow = true;
+  }
+
+  #storeFailed(error: unknown): void {
+    if (!(error instanceof StoreError)) throw error;
+    this.#hasFailed = true;
+  }
+}
+
+/** Searches read the key from other replicas, until a later attempt succeeds. */
+function unreadable(nowMs: number): KeyReading {
+  return { version: 0, document: undefined, isUnsure: true, deadlines: { lastMs: 0, nextMs: nowMs + FEED_RETRY_MS } };
+}

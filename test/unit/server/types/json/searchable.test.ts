@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import test from 'ava';
+import { newElement } from '../../../../../server/datatypes/new-element.js';
+import { KIND } from '../../../../../server/types/json/elements.js';
+import { searchableJson } from '../../../../../server/types/json/searchable.js';
+import { OBJECT, type Selector } from '../../../../../server/types/searchable.js';
+
+const TEXT = '{"s":"é\\"","n":2.0,"i":1800000000000000001,"b":true,"z":null,"a":["x",[1]],"o":{"s":"y"}}';
+
+function contentOf(text: string) {
+  const content = searchableJson.contentOf([newElement(KIND.root, Buffer.from(text))]);
+  assert(content !== undefined);
+  return content;
+}
+
+function path(identifier: string): Selector {
+  const selector = searchableJson.selector(identifier);
+  assert(typeof selector !== 'string');
+  return selector;
+}
+
+test('a path selects every match as a typed value', (t) => {
+  const content = contentOf(TEXT);
+  t.deepEqual(content.select(path('$..s')), [Buffer.from('é"'), Buffer.from('y')]);
+  t.deepEqual(content.select(path('$["n","b","z","a","o"]')), [2, true, null, [Buffer.from('x'), [1]], OBJECT]);
+  t.deepEqual(content.select(path('$.missing')), []);
+});
+
+test('RETURN gives the first match, with scalars as plain text', (t) => {
+  const content = contentOf(TEXT);
+  t.deepEqual(
+    ['$..s', '$.n', '$.i', '$.b', '$.z', '$.a', '$.a[*]', '$.missing', '$'].map((each) =>
+      content.text(path(each))?.toString(),
+    ),
+    ['é"', '2', '1800000000000000001', '1', undefined, '["x",[1]]', 'x', undefined, TEXT],
+  );
+  t.is(`${content.whole()}`, `$,${TEXT}`);
+});
+
+test('an invalid path gives its reason, and one that needs too much work cannot be indexed', (t) => {
+  t.regex(`${searchableJson.selector('$.[')}`, /^invalid JSON path: .* at position 4$/);
+  const content = contentOf(`${'['.repeat(100)}${']'.repeat(100)}`);
+  t.deepEqual(content.select(path('$..*..*..*..*..*')), [OBJECT]);
+});
