@@ -27,6 +27,7 @@ import type { Store, StoreRow } from './ports/store.js';
 import type { World } from './ports/world.js';
 import type { QuorumDependencies } from './quorum/dependencies.js';
 import type { LeaderSelection } from './quorum/eligibility/leader-selection.js';
+import type { LeaderView } from './quorum/eligibility/leader-view.js';
 import { placementOf } from './quorum/key-placement.js';
 import type { WritesInFlight } from './quorum/writes-in-flight.js';
 import type { AntiEntropy } from './repair/anti-entropy/anti-entropy.js';
@@ -335,6 +336,11 @@ export class ClusterNode {
 
   /** Asks the peers to tolerate a stall. */
   readonly expectWork: LongWorkListener = (ms, isDone) => this.#lifecycle.expectWork(ms, isDone);
+
+  /** What this node knows about the other nodes' eligibility, speed and relays. */
+  get leaders(): LeaderView {
+    return this.#leaders;
+  }
 
   /** Whether this node may still lack writes that it missed while it was down. */
   get isCatchingUp(): boolean {

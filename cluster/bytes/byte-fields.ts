@@ -58,6 +58,12 @@ export class FieldWriter {
     return this;
   }
 
+  f64(value: number): this {
+    this.#reserve(8);
+    this.#length = this.#bytes.writeDoubleLE(value, this.#length);
+    return this;
+  }
+
   /** Writes the length as a u32, then the bytes. */
   bytes(value: Uint8Array): this {
     return this.u32(value.length).raw(value);
@@ -140,6 +146,10 @@ export class FieldReader {
     const value = readU64(this.#bytes, this.#take(8));
     if (value > Number.MAX_SAFE_INTEGER) throw new MalformedFields('a number is too large');
     return value;
+  }
+
+  f64(): number {
+    return this.#bytes.readDoubleLE(this.#take(8));
   }
 
   /** A slice of the input. Copy it if you need it later. */

@@ -40,14 +40,7 @@ export const UTF8: Codec<string> = {
 export const BYTES: Codec<Buffer> = { write: (to, value) => to.bytes(value), read: (from) => from.bytes() };
 /** The bytes up to the end of the message. */
 export const REST: Codec<Buffer> = { write: (to, value) => to.raw(value), read: (from) => from.upTo(0) };
-export const F64: Codec<number> = mapped(rawOf(8), {
-  toValue: (bytes) => bytes.readDoubleLE(),
-  toFields(value) {
-    const bytes = Buffer.alloc(8);
-    bytes.writeDoubleLE(value);
-    return bytes;
-  },
-});
+export const F64: Codec<number> = { write: (to, value) => to.f64(value), read: (from) => from.f64() };
 export const NO_FIELDS: Codec<null> = { write: () => undefined, read: () => null };
 
 export function rawOf(bytes: number): Codec<Buffer> {

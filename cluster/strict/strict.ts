@@ -194,9 +194,14 @@ export class Strict implements StrictKeys, BackgroundTask {
     return this.#transition.bootstrappedAt(n) > 0 && idsOf(voters).includes(this.#node.self);
   };
 
+  /** Whether any strict keyspace has this N. */
+  hasKeysWith(n: number): boolean {
+    return this.#transition.bootstrappedAt(n) > 0;
+  }
+
   /** Returns undefined if the group has no strict keys. */
   voterState({ partition, n }: ReplicationGroup): VoterState | undefined {
-    if (this.#transition.bootstrappedAt(n) === 0) return undefined;
+    if (!this.hasKeysWith(n)) return undefined;
     const { dirIds, self } = this.#node;
     const config = this.#voting.configOf(strictGroup(partition, n));
     return voterStateOf(config, { id: self, dirId: dirIds.own.dirId }, (id) => dirIds.of(id));

@@ -59,6 +59,9 @@ export const QUERY_KIND = {
   inventory: 64,
   keyVersions: 65,
   indexes: 66,
+  searchStep: 67,
+  searchPoll: 68,
+  searchCancel: 69,
 } as const;
 
 /**

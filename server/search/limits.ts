@@ -81,3 +81,8 @@ export const FREED_SHARE_MIN = 0.05;
 export const RETURNED_FIELDS_MAX = 20_000;
 /** How often a read starts again because its hash has turned large or small. */
 export const DOCUMENT_READS_MAX = 4;
+
+/** The hits, keys and documents that one search may hold on a node. Concurrent searches wait beyond it. */
+export const SEARCH_MEMORY_BYTES_MAX = 256 * 2 ** 20;
+/** Searches that are running or queued on their coordinator. */
+export const QUEUED_SEARCHES_MAX = 16_384;

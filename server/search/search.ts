@@ -6,6 +6,7 @@ import type { Random } from '../../cluster/ports/random.js';
 import type { Timers } from '../../cluster/ports/timers.js';
 import { searchBytesMax, searchHeapBytesMax } from '../config/search-bytes.js';
 import type { Settings } from '../config/settings.js';
+import { Coordinator } from './coordination/coordinator.js';
 import { parseDefinition } from './definition/parse-definition.js';
 import { LocalIndexes } from './feed/local-indexes.js';
 import { WorkScheduler } from './feed/work-scheduler.js';
@@ -22,6 +23,7 @@ interface SearchParts {
 export class Search {
   readonly registry: IndexRegistry;
   readonly indexes: LocalIndexes;
+  readonly coordinator: Coordinator;
   readonly #scheduler: WorkScheduler;
 
   constructor({ node, log, timers, random, settings }: SearchParts) {
@@ -37,10 +39,20 @@ export class Search {
       bytesMax: () => searchBytesMax(settings.config.searchMaxmemory),
       heapBytesMax: searchHeapBytesMax(),
     });
+    this.coordinator = new Coordinator({
+      node,
+      timers,
+      random,
+      registry: this.registry,
+      indexes: this.indexes,
+      scheduler: this.#scheduler,
+      timeoutMs: () => settings.config.searchTimeoutMs,
+    });
     settings.onChange(() => this.indexes.limitChanged());
   }
 
   close(): void {
+    this.coordinator.close();
     this.indexes.close();
     this.#scheduler.close();
   }

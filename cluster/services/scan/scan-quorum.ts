@@ -6,6 +6,7 @@
 import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../../placement/placement.js';
 import type { Target } from '../../placement/target.js';
+import type { LeaderView } from '../../quorum/eligibility/leader-view.js';
 
 /** The keyspaces with the same N and the same setting of `sloppy`. */
 export interface QuorumClass {
@@ -60,4 +61,21 @@ export function scanQuorumOf({ r, sloppy, freshWs }: QuorumClass, placement: Pla
     fallbacks: sloppy ? targets.slice(n) : [],
     needed: Math.min(r, n),
   };
+}
+
+/**
+ * How many more responses the class needs at least. A primary of one class may be a fallback of another, so fallbacks
+ * do not count while other responses are `awaited`.
+ */
+export function missingResponses(
+  leaders: Pick<LeaderView, 'areAllCaughtUp' | 'mayMissWrites'>,
+  { primaries, fallbacks, needed, placement, freshWs }: ScanQuorum,
+  responders: readonly Target[],
+  awaited: boolean,
+): number {
+  const holders = responders.filter((target) => primaries.includes(target));
+  const counted = awaited ? holders : [...holders, ...responders.filter((target) => fallbacks.includes(target))];
+  if (counted.length < needed) return needed - counted.length;
+  if (holders.length > 0 && leaders.areAllCaughtUp) return 0;
+  return Number(freshWs.some((w) => leaders.mayMissWrites(placement, w, counted)));
 }

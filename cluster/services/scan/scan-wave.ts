@@ -16,7 +16,7 @@ import { HEDGE_MS } from './limits.js';
 import { type HolderRole, type MergedPage, mergePages, type ReceivedPage, siblingCandidates } from './merge-pages.js';
 import { decodeScanResponse, encodeScanQuery, type ScanPage, type ScanQuery } from './page.js';
 import type { ScanPosition } from './scan-position.js';
-import { type QuorumClass, quorumClassOf, type ScanQuorum, scanQuorumOf } from './scan-quorum.js';
+import { missingResponses, type QuorumClass, quorumClassOf, type ScanQuorum, scanQuorumOf } from './scan-quorum.js';
 import type { ScanResponder } from './scan-responder.js';
 
 /** Quorum state for one position of the query. */
@@ -132,9 +132,10 @@ class ScanWave {
   #advance(read: PartitionRead): void {
     if (read.outcome !== undefined) return;
     const { quorums, received, late, outstanding, position } = read;
+    const { leaders } = this.node;
     const spare = unqueriedPrimaries(read);
     const isAnyAwaited = outstanding + late.size + spare.length > 0;
-    if (quorums.every((quorum) => this.#missing(quorum, [...received.keys()], isAnyAwaited) === 0)) {
+    if (quorums.every((quorum) => missingResponses(leaders, quorum, [...received.keys()], isAnyAwaited) === 0)) {
       this.#finish(read, this.#merged(read));
       return;
     }
@@ -144,7 +145,7 @@ class ScanWave {
       return;
     }
     const responders = [...received.keys(), ...late];
-    const missing = quorums.map((quorum) => this.#missing(quorum, responders, false));
+    const missing = quorums.map((quorum) => missingResponses(leaders, quorum, responders, false));
     const lacking = missing.findIndex((count) => count > 0);
     const fallbacks = fallbacksOf(read, missing);
     if (lacking < 0) this.#finish(read, { keys: [], examined: 0, upTo: position.after });
@@ -154,23 +155,6 @@ class ScanWave {
       const { needed } = quorums[lacking];
       this.#finish(read, { code: 'ReadQuorumNotMet', answered: needed - missing[lacking], needed });
     }
-  }
-
-  /**
-   * How many more responses the class needs at least. A primary of one class may be a fallback of another, so fallbacks
-   * do not count while other responses are `awaited`.
-   */
-  #missing(
-    { primaries, fallbacks, needed, placement, freshWs }: ScanQuorum,
-    responders: readonly Target[],
-    awaited: boolean,
-  ): number {
-    const holders = responders.filter((target) => primaries.includes(target));
-    const counted = awaited ? holders : [...holders, ...responders.filter((target) => fallbacks.includes(target))];
-    if (counted.length < needed) return needed - counted.length;
-    const { leaders } = this.node;
-    if (holders.length > 0 && leaders.areAllCaughtUp) return 0;
-    return Number(freshWs.some((w) => leaders.mayMissWrites(placement, w, counted)));
   }
 
   #merged({ quorums, received }: PartitionRead): MergedPage {
