@@ -21,7 +21,7 @@ export const DIMENSIONS_MAX = 32_768;
 export const REQUEST_BYTES_MAX = 1024 * 1024;
 export const REQUEST_ARGUMENTS_MAX = 4096;
 /** A query, together with each use of a parameter that is not a vector. */
-export const QUERY_BYTES_MAX = 128 * 1024;
+export const QUERY_BYTES_MAX = 64 * 1024;
 /** Parentheses and negations. redis-om adds a level for each condition. */
 export const QUERY_DEPTH_MAX = 256;
 /** Words, tags, ranges and other conditions. */

@@ -21,6 +21,9 @@ const NUMBER: Readonly<Record<Dialect, RegExp>> = {
   1: /-?\d+(?:\.\d+)?(?:e[+-]?\d+)?|[+-]?inf(?![\w\x80-\xff])/iy,
   2: /[+-]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?|inf(?![\w\x80-\xff]))/iy,
 };
+/** Matches wherever a token may begin. */
+const START =
+  /[\w\x80-\xff|(){}[\]:;~*%"'-]|[@$](?=[\w\x80-\xff\\])|[+.](?=\.?[\di])|=(?=>)|\\(?=[\t-\r -/:-@[-`{-~])/gi;
 const COMPARISON = /[ \t-\r]*([=!]=|[<>]=?)/y;
 const ESCAPE = /\\([\t-\r -/:-@[-`{-~])/g;
 const BACKSLASH = 92;
@@ -71,7 +74,8 @@ export class Lexer {
   /** The end has the position of the last token, which errors report. */
   next(): Token {
     let token = this.#last.kind === 'field' ? this.#comparison() : undefined;
-    for (let at = this.#last.end; token === undefined && at < this.query.length; at++) token = this.#tokenAt(at);
+    for (START.lastIndex = this.#last.end; token === undefined && START.test(this.query); )
+      token = this.#tokenAt(START.lastIndex - 1);
     this.#last = token ?? { ...this.#last, kind: 'end', match: 'whole', end: this.query.length };
     return this.#last;
   }
@@ -86,7 +90,6 @@ export class Lexer {
   #tokenAt(start: number): Token | undefined {
     const { query } = this;
     const first = query[start];
-    if (first === ' ') return undefined;
     if (first === '@') return this.#field(start);
     const isSuffix = first === '*';
     const value = this.#valueAt(isSuffix ? start + 1 : start);

@@ -19,10 +19,10 @@ function parseInFields(reader: QueryReader, fields: readonly TextField[]): Query
   if (reader.isAt('"') && reader.options.dialect === 1) return parseBarePhrase(reader, fields);
   if (!reader.isAtValue()) throw errorAt(reader.peek());
   reader.countClause();
-  const isStopWord = isAtStopWord(reader);
+  const isBare = isAtWord(reader);
   const token = reader.take();
-  if (isStopWord) return undefined;
   const text = foldCase(reader.textOf(token));
+  if (isBare && reader.definition.stopWords.has(text)) return undefined;
   if (text === '') throw unsupportedAt(token, 'the empty text');
   if (token.match !== 'whole') return { kind: 'pattern', fields, pattern: { match: token.match, text } };
   if (token.kind !== 'quoted') return { kind: 'word', fields, word: text, isVerbatim: reader.options.isVerbatim };
