@@ -25,7 +25,7 @@ export const QUERY_BYTES_MAX = 64 * 1024;
 /** Parentheses and negations. redis-om adds a level for each condition. */
 export const QUERY_DEPTH_MAX = 256;
 /** Words, tags, ranges and other conditions. */
-export const QUERY_CLAUSES_MAX = 4096;
+export const QUERY_CLAUSES_MAX = 2048;
 /** `KNN` and `VECTOR_RANGE`, each of which may compare all vectors. */
 export const VECTOR_CLAUSES_MAX = 8;
 export const PARAMETERS_MAX = 1024;

@@ -4,7 +4,7 @@ export const family: CommandFamily = {
   group: 'json',
   title: 'JSON',
   differences:
-    '[As in Redis 8.8](json.md), without search. [Concurrent changes merge by path](conflicts.md#json-documents)',
+    '[As in Redis 8.8](json.md). [Concurrent changes merge by path](conflicts.md#json-documents)',
 };
 
 export const events: TypeEvents = {

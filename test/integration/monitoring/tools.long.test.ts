@@ -77,6 +77,7 @@ test.serial('Redis Insight finds a cluster without sentinels, and with JSON', as
   t.like(await plain.module('LIST'), [
     ['name', 'ReJSON'],
     ['name', 'bf'],
+    ['name', 'search'],
   ]);
   t.deepEqual(await plain.config('GET', 'databases'), ['databases', '16']);
   t.deepEqual(await plain.config('GET', 'io-threads'), ['io-threads', '1']);

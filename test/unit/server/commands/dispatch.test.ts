@@ -19,7 +19,7 @@ function field(info: string, name: string): string | undefined {
 test('the commands of missing Redis modules are unknown, with an explanation', async (t) => {
   const client = await t.context.connect();
   for (const [name, family] of [
-    ['FT._LIST', 'search'],
+    ['FT.AGGREGATE', 'this search command'],
     ['cf.add', 'cuckoo filters'],
     ['TOPK.ADD', 'top-k lists'],
     ['TDIGEST.ADD', 't-digests'],

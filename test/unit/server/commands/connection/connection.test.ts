@@ -13,8 +13,8 @@ test('HELLO switches the protocol and returns server information', async (t) => 
   const id = await client.ask('CLIENT ID');
   const pairs = (proto: number) =>
     `${bulk('server') + bulk('redis') + bulk('version') + bulk('8.8.0') + bulk('proto')}:${proto}\r\n${bulk('id')}${id}` +
-    `${bulk('mode') + bulk('standalone') + bulk('role') + bulk('master') + bulk('modules')}*2\r\n` +
-    ['ReJSON', 'bf']
+    `${bulk('mode') + bulk('standalone') + bulk('role') + bulk('master') + bulk('modules')}*3\r\n` +
+    ['ReJSON', 'bf', 'search']
       .map(
         (name) =>
           `${proto === 2 ? '*8' : '%4'}\r\n${bulk('name') + bulk(name) + bulk('ver')}:80800\r\n${bulk('path') + bulk('') + bulk('args')}*0\r\n`,

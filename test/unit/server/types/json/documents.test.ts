@@ -139,7 +139,6 @@ test.serial('JSON has its ACL category, its module entry, and tracking', async (
   t.teardown(() => live.stop());
   const [client, writer] = [await live.connect(), await live.connect()];
   t.regex(await client.ask('MODULE LIST\r\nINFO modules'), /ReJSON\r\n.*:80800\r\n.*module:name=ReJSON,ver=80800/s);
-  t.regex(await client.ask('FT.SEARCH index *'), /^-ERR unknown command 'FT.SEARCH': search .* is not supported/);
   await writer.ask('JSON.SET d $ [1]\r\nACL SETUSER reader on nopass ~d +@json -@write +@connection');
   t.regex(await client.ask('HELLO 3 AUTH reader any'), /ReJSON/);
   t.regex(await client.ask('JSON.DEL d\r\nJSON.MGET d e $\r\nGET d'), /^(-NOPERM.*\r\n){3}$/);
