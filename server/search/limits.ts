@@ -86,3 +86,6 @@ export const DOCUMENT_READS_MAX = 4;
 export const SEARCH_MEMORY_BYTES_MAX = 256 * 2 ** 20;
 /** Searches that are running or queued on their coordinator. */
 export const QUEUED_SEARCHES_MAX = 16_384;
+/** A reply pauses after this many bytes. A shorter value counts as the minimum, for the work of finding it. */
+export const REPLY_BYTES_PER_TICK = 256 * 1024;
+export const REPLY_VALUE_BYTES_MIN = 128;

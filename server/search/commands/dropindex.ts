@@ -1,22 +1,59 @@
-/** `FT.DROPINDEX`. */
+/** `FT.DROPINDEX`. With `DD` the definition goes last, so that a command that has failed can be repeated. */
 
-import { keyword } from '../../commands/arguments/words.js';
+import type { Failure } from '../../../cluster/failure.js';
+import { endOfTick } from '../../../cluster/ports/timers.js';
+import { CombinedOutcome } from '../../../cluster/quorum/outcome.js';
 import type { Call, CommandRow } from '../../commands/command.js';
 import { fail, wrongArity } from '../../commands/command-error.js';
+import { DELETE } from '../../commands/key-access.js';
 import { withBarrier } from '../../commands/pipeline-barrier.js';
-import { OK, type Reply } from '../../commands/reply.js';
+import { binary, OK, type Reply } from '../../commands/reply.js';
+import { KEYS_PER_BATCH } from '../../net/connection/limits.js';
+import { ArgumentCursor } from '../definition/argument-cursor.js';
+import type { RegisteredIndex } from '../registry/index-registry.js';
+import { SearchError } from '../search-error.js';
 import { described } from './described.js';
 import { checkAccess, findIndex, respondAfter, succeeded, UNKNOWN_INDEX } from './index-access.js';
 
 async function drop(call: Call): Promise<Reply> {
   const { server, args } = call;
   if (args.length > 3) fail(wrongArity('ft.dropindex'));
+  const deletes = new ArgumentCursor(args.slice(2)).accept('DD');
   // redis-py 4 sends an empty argument to keep the documents.
-  if (args.length === 3 && args[2].length > 0) fail(`Unknown argument ${keyword(args[2])}`);
+  if (args.length === 3 && !deletes && args[2].length > 0) fail('Unknown argument');
   const index = (await findIndex(call)) ?? fail(UNKNOWN_INDEX);
-  checkAccess(call, index.definition, 'read');
-  succeeded<undefined>(await server.search.registry.drop(index.definition.name));
+  checkAccess(call, index.definition, deletes ? 'write' : 'read');
+  const { registry } = server.search;
+  const { name } = index.definition;
+  const outcome = new CombinedOutcome();
+  if (deletes) await deleteDocuments(call, index, outcome);
+  // Another client may have replaced the index meanwhile.
+  if (outcome.failure === undefined && registry.get(name)?.id === index.id) outcome.add(await registry.drop(name));
+  succeeded<undefined>(outcome.failure);
   return OK;
+}
+
+/** Stops at the first failure. Like other writes, it continues without its client. */
+async function deleteDocuments(call: Call, index: RegisteredIndex, outcome: CombinedOutcome): Promise<void> {
+  let hasDeleted = false;
+  const failure = await call.server.search.coordinator.keys(index, { isCancelled: () => false }, async (keys) => {
+    for (let at = 0; at < keys.length && outcome.failure === undefined; at += KEYS_PER_BATCH) {
+      const deletions = keys.slice(at, at + KEYS_PER_BATCH).map((key) => deleteKey(call, index, key));
+      hasDeleted = true;
+      for (const result of await Promise.all(deletions)) outcome.add(result);
+      await endOfTick(call.server.timers);
+    }
+    return outcome.failure === undefined;
+  });
+  if (failure instanceof SearchError)
+    throw hasDeleted ? new SearchError(`${failure.message}; some documents were deleted`) : failure;
+  if (failure !== undefined) outcome.add(failure);
+}
+
+function deleteKey({ job: { keys } }: Call, { db }: RegisteredIndex, key: string): Promise<Failure | undefined> {
+  return new Promise((resolve) =>
+    keys.modify(keys.addressOf(db, binary(key)), DELETE, undefined, (_state, failure) => resolve(failure)),
+  );
 }
 
 export const dropIndex: CommandRow = described({

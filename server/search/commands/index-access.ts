@@ -6,6 +6,7 @@ import { type Call, finish } from '../../commands/command.js';
 import { asCommandError, CommandError, fail } from '../../commands/command-error.js';
 import { errorOf } from '../../commands/errors.js';
 import type { Reply } from '../../commands/reply.js';
+import type { Caller } from '../coordination/coordinator.js';
 import type { IndexDefinition } from '../definition/definition.js';
 import { NAME_BYTES_MAX } from '../limits.js';
 import type { RegisteredIndex } from '../registry/index-registry.js';
@@ -37,6 +38,11 @@ function isFailure(outcome: object | undefined): outcome is Failure {
 /** The first argument. A name that is shortened here is too long for any index. */
 export function indexName({ args }: Call): string {
   return args[1].toString('latin1', 0, NAME_BYTES_MAX);
+}
+
+/** A read is cancelled once its reply can no longer be delivered. */
+export function callerOf({ connection }: Call): Caller {
+  return { isCancelled: () => connection.discardsReplies };
 }
 
 /** Only database 0 has indexes. */

@@ -49,15 +49,6 @@ function endOfWord(query: string, start: number): number {
   return at;
 }
 
-/** The words of a quoted text, with their escapes. */
-export function* wordsIn(text: string): Generator<string> {
-  for (let at = 0; at < text.length; at++) {
-    const end = endOfWord(text, at);
-    if (end > at) yield text.slice(at, end);
-    at = end;
-  }
-}
-
 type Value = Pick<Token, 'kind' | 'text' | 'end'>;
 
 export class Lexer {

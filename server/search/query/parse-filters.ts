@@ -4,7 +4,7 @@ import { foldCase } from '../definition/words.js';
 import { excerpt, SearchError } from '../search-error.js';
 import type { Token } from './lexer.js';
 import type { Pattern, Query } from './query.js';
-import { errorAt, NOTHING, type QueryReader, unsupportedAt } from './query-reader.js';
+import { checkedTerm, errorAt, NOTHING, type QueryReader, unsupportedAt } from './query-reader.js';
 
 const METERS: ReadonlyMap<string, number> = new Map(Object.entries({ m: 1, km: 1000, mi: 1609.34, ft: 0.3048 }));
 const LONGITUDE_MAX = 180;
@@ -43,7 +43,7 @@ function parseTag(reader: QueryReader): Pattern {
     text += `${hasStar ? '*' : ' '}${reader.textOf(next)}`;
     last = next;
   }
-  if (text === '') throw unsupportedAt(first, 'the empty tag');
+  if (checkedTerm(text) === '') throw unsupportedAt(first, 'the empty tag');
   if (startsWithStar(first)) return { match: endsWithStar(last) ? 'infix' : 'suffix', text };
   return { match: endsWithStar(last) ? 'prefix' : 'whole', text };
 }

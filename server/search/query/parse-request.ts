@@ -53,19 +53,23 @@ const OPTIONS: Readonly<Record<string, (cursor: ArgumentCursor, options: Options
 };
 
 /** `args` are the arguments from the query on. The result refers to them. Throws `SearchError`. */
-export function parseRequest(definition: IndexDefinition, args: readonly Buffer[]): SearchRequest {
+export function parseRequest(
+  definition: IndexDefinition,
+  args: readonly Buffer[],
+): SearchRequest & { readonly dialect: Dialect } {
   if (args.length > REQUEST_ARGUMENTS_MAX) throw overLimit('a search', REQUEST_ARGUMENTS_MAX, 'arguments');
   if (exceeds(args, REQUEST_BYTES_MAX)) throw overLimit('a search', REQUEST_BYTES_MAX, 'bytes');
   const cursor = new ArgumentCursor(args);
   const text = cursor.bytes('FT.SEARCH');
   const options = parseOptions(cursor);
   const { query, nearest, distanceNames } = parseQuery(definition, text, options);
-  const { offset, limit, withScores, timeoutMs } = options;
+  const { dialect, offset, limit, withScores, timeoutMs } = options;
   const order = orderOf(definition, distanceNames, options);
   const returned = options.returned && parseReturned(definition, distanceNames, options.returned);
   return {
     definition,
     args,
+    dialect,
     query,
     nearest,
     distanceNames,

@@ -2,9 +2,10 @@
 
 import type { TextField } from '../definition/definition.js';
 import { foldCase } from '../definition/words.js';
-import { unescaped, wordsIn } from './lexer.js';
+import { wordsOf } from '../documents/terms.js';
+import { type Token, unescaped } from './lexer.js';
 import type { Query } from './query.js';
-import { errorAt, NOTHING, type QueryReader, unsupportedAt } from './query-reader.js';
+import { checkedTerm, errorAt, NOTHING, type QueryReader, unsupportedAt } from './query-reader.js';
 
 const EDITS_MAX = 3;
 
@@ -21,15 +22,22 @@ function parseInFields(reader: QueryReader, fields: readonly TextField[]): Query
   reader.countClause();
   const isBare = isAtWord(reader);
   const token = reader.take();
-  const text = foldCase(reader.textOf(token));
+  if (token.kind === 'quoted' && token.match === 'whole' && token.text !== '')
+    return quotedPhrase(reader, fields, token);
+  const text = foldCase(checkedTerm(reader.textOf(token)));
   if (isBare && reader.definition.stopWords.has(text)) return undefined;
   if (text === '') throw unsupportedAt(token, 'the empty text');
   if (token.match !== 'whole') return { kind: 'pattern', fields, pattern: { match: token.match, text } };
-  if (token.kind !== 'quoted') return { kind: 'word', fields, word: text, isVerbatim: reader.options.isVerbatim };
+  return { kind: 'word', fields, word: text, isVerbatim: reader.options.isVerbatim };
+}
+
+/** In dialect 2, the text between quotes is split as that of a document is. */
+function quotedPhrase(reader: QueryReader, fields: readonly TextField[], token: Token): Query {
   const words: string[] = [];
-  for (const word of wordsIn(token.text)) {
+  for (const word of wordsOf(token.text, reader.definition.stopWords)) {
+    if (word === '') continue;
     reader.countClause();
-    words.push(foldCase(unescaped(word)));
+    words.push(word);
   }
   return phraseOf(reader, fields, words);
 }
@@ -46,7 +54,7 @@ function parseFuzzy(reader: QueryReader, fields: readonly TextField[]): Query {
   reader.countClause();
   let editsMax = 0;
   while (editsMax < EDITS_MAX && reader.accept('%')) editsMax++;
-  const word = foldCase(reader.value());
+  const word = foldCase(checkedTerm(reader.value()));
   for (let closed = 0; closed < editsMax; closed++) reader.expect('%');
   return { kind: 'fuzzy', fields, word, editsMax };
 }
@@ -58,7 +66,7 @@ function parseBarePhrase(reader: QueryReader, fields: readonly TextField[]): Que
   do {
     if (!isAtWord(reader) || (words.length < 2 && isAtStopWord(reader))) throw errorAt(reader.peek());
     reader.countClause();
-    words.push(foldCase(reader.value()));
+    words.push(foldCase(checkedTerm(reader.value())));
   } while (!reader.accept('"'));
   return phraseOf(reader, fields, words);
 }

@@ -2,7 +2,7 @@
 
 import { numberOf } from '../definition/argument-cursor.js';
 import type { Field, IndexDefinition } from '../definition/definition.js';
-import { QUERY_BYTES_MAX, QUERY_CLAUSES_MAX } from '../limits.js';
+import { QUERY_BYTES_MAX, QUERY_CLAUSES_MAX, TERM_BYTES_MAX } from '../limits.js';
 import { excerpt, overLimit, SearchError, unsupported } from '../search-error.js';
 import { type Dialect, Lexer, type Token, unescaped } from './lexer.js';
 import type { Query } from './query.js';
@@ -21,6 +21,12 @@ export function errorAt({ start, near }: Token, problem = 'Syntax error'): Searc
 
 export function unsupportedAt({ start }: Token, feature: string): SearchError {
   return unsupported(`${feature} at offset ${start}`);
+}
+
+/** Returns a word or a tag. The index has only the start of a longer one, so it could not be found. */
+export function checkedTerm(text: string): string {
+  if (text.length > TERM_BYTES_MAX) throw overLimit('a word or tag in a query', TERM_BYTES_MAX, 'bytes');
+  return text;
 }
 
 export class QueryReader {

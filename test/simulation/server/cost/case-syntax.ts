@@ -6,6 +6,7 @@
  *   & A => B    A is sent on another connection, where it may block
  *   (words)     repeated when the arguments are scaled; `$n` is the number of repeats
  *   $hash       a key of a type in `FILLS`; `$hash2` is another one, and each repeat has its own
+ *   $index      an index whose documents are the elements; `$index:e#` is the key of one
  *   #           the number of an element, which differs between repeats and between the commands of a pipeline
  *   @           a number that no other measurement uses
  *   'text'      one word, taken literally
@@ -26,6 +27,8 @@ interface Fill {
   readonly createScaled?: string;
   /** Leaves the key fit for any case. */
   readonly write: string;
+  /** Runs after each measurement, whose commands all share one key of this type. */
+  readonly remove?: string;
 }
 
 export const FILLS: Readonly<Record<string, Fill>> = {
@@ -54,6 +57,12 @@ export const FILLS: Readonly<Record<string, Fill>> = {
   },
   largebloom: { create: 'BF.INSERT $key CAPACITY 9000000 ITEMS a b c (e#); BF.CARD $key', write: 'BF.ADD $key n#' },
   json: { create: `${DOCUMENT}; JSON.ARRAPPEND $key $.rest (#); JSON.TYPE $key`, write: 'JSON.SET $key $.n 1' },
+  index: {
+    create: `FT.CREATE $key PREFIX 1 $key SCHEMA t TAG n NUMERIC w TEXT v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2;
+      (HSET $key:e# t all,e# n # w "some words" v 1234;) HSET $key:e1 w "some rare words"; FT.INFO $key`,
+    write: 'HSET $key:e# n #; FT.INFO $key',
+    remove: 'FT.DROPINDEX $key DD',
+  },
 };
 
 const SCRIPT = "return redis.call('get', KEYS[1])";
@@ -70,7 +79,7 @@ const CONSTANTS: Readonly<Record<string, string | Buffer>> = {
 };
 
 const TOKEN = /'[^']*'|"[^"]*"|[();]|[^\s();]+/g;
-const KEY = /^\$([a-z]+)\d?$/;
+const KEY = /^(\$([a-z]+)\d?)(:.*)?$/;
 
 export interface Bindings {
   readonly repeats: number;
@@ -104,12 +113,13 @@ function wordOf(
 ): string | Buffer {
   if (/^['"]/.test(token)) return token.slice(1, -1);
   if (token in CONSTANTS) return CONSTANTS[token];
-  const type = KEY.exec(token)?.[1];
-  if (type !== undefined && (type === 'key' || type in FILLS)) return key(token, type, repeat);
-  return token
-    .replaceAll('$n', `${repeats}`)
-    .replaceAll('#', `${element + (repeat ?? 0)}`)
-    .replaceAll('@', `${unique}`);
+  const filled = (text: string): string =>
+    text
+      .replaceAll('$n', `${repeats}`)
+      .replaceAll('#', `${element + (repeat ?? 0)}`)
+      .replaceAll('@', `${unique}`);
+  const [, placeholder, type = '', suffix = ''] = KEY.exec(token) ?? [];
+  return type === 'key' || type in FILLS ? key(placeholder, type, repeat) + filled(suffix) : filled(token);
 }
 
 export function hasRepeats(text: string): boolean {

@@ -108,6 +108,11 @@ const FILTERS =
   BF.EXISTS $bloom e# | BF.MEXISTS $bloom (e#) | BF.INFO $bloom | BF.CARD $bloom | BF.SCANDUMP $bloom 0
   BF.LOADCHUNK $bloom 1#0 v | BF.EXISTS $largebloom e#`);
 
+const SEARCHES =
+  cases(`FT.SEARCH $index '@t:{e1}' | FT.SEARCH $index '@t:{all} @t:{e1}' SORTBY n | FT.SEARCH $index rare
+  FT.SEARCH $index '@t:{e1}=>[KNN 1 @v $v]' DIALECT 2 PARAMS 2 v 1234 | FT.SEARCH $index '@t:{e1}' RETURN $n (f#)
+  FT.INFO $index | FT._LIST | FT.CREATE $index SCHEMA t TAG`);
+
 const KEYS = cases(`DEL ($string) | UNLINK ($string) | EXISTS ($string) | EXISTS $hash | TOUCH ($string) | TYPE $hash
   RENAME $string $new | RENAME $hash $new | RENAMENX $string $new | COPY $string $new | MOVE $string 1 | DUMP $string
   RESTORE $new 0 $payload | RESTORE-ASKING $new 0 $payload | OBJECT ENCODING $hash | OBJECT IDLETIME $hash
@@ -160,7 +165,7 @@ export const CASES: readonly Case[] = [
   ...cases('SWAPDB 2 3', ['connections']),
   ...COUNT_MIN,
   ...cases('CMS.MERGE $cms $n ($cms2)', ['elements'], true),
-  ...[STRINGS, HASHES, SETS, SORTED_SETS, LISTS, STREAMS, ARRAYS, DOCUMENTS, FILTERS].flat(),
+  ...[STRINGS, HASHES, SETS, SORTED_SETS, LISTS, STREAMS, ARRAYS, DOCUMENTS, FILTERS, SEARCHES].flat(),
   ...[KEYS, TRANSACTIONS, MESSAGES, CONNECTIONS, SERVER].flat(),
   ...cases(
     'HGETALL $hash | HKEYS $hash | HVALS $hash | SMEMBERS $set | COPY $hash $new | DUMP $hash',
@@ -169,6 +174,10 @@ export const CASES: readonly Case[] = [
   ),
   ...cases('SORT $list ALPHA LIMIT 0 1 | SORT_RO $list BY nosort LIMIT 0 $n GET k*', ['elements'], true),
   ...cases('DEL $hash | UNLINK $hash | ARINFO $array', ['elements']),
+  ...cases(`FT.SEARCH $index * LIMIT 0 $n | FT.SEARCH $index '@n:[1 1]'`, ['elements']),
+  ...cases(`FT.SEARCH $index '*=>[KNN 1 @v $v]' DIALECT 2 PARAMS 2 v 1234`, ['elements']),
+  ...cases('FT.DROPINDEX $index DD', ['elements'], true),
+  ...cases('FT.CREATE new PREFIX 1 none: STOPWORDS $n (w#) SCHEMA t TAG; FT.DROPINDEX new', ['keys']),
   ...cases('ACL LIST | ACL USERS', ['users'], true),
   ...cases('CLIENT LIST TYPE master | CLIENT KILL USER default TYPE master', CLIENTS, true),
   ...cases('PUBSUB CHANNELS none* | PUBSUB SHARDCHANNELS none*', ['channels']),

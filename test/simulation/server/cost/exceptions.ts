@@ -16,7 +16,7 @@ const EXCEPTIONS: readonly Exception[] = [
   {
     dimension: 'a pipeline',
     labels: `flushall flushdb swapdb script|flush function|load function|restore function|delete+function|load
-      function|flush+function|load acl|setuser+acl|deluser client|pause`,
+      function|flush+function|load acl|setuser+acl|deluser client|pause ft.create+ft.dropindex ft.dropindex`,
     reason: 'It takes effect on all nodes before the next command starts.',
   },
   {
@@ -33,7 +33,7 @@ const EXCEPTIONS: readonly Exception[] = [
   },
   {
     dimension: 'a pipeline with writes',
-    labels: 'keys scan clusterscan randomkey dbsize info eval sort_ro',
+    labels: 'keys scan clusterscan randomkey dbsize info eval sort_ro ft.search ft.info ft._list',
     only: 'roundTrips',
     reason:
       'It concerns keys that it does not name, and must see all earlier writes of its connection but no later one.',

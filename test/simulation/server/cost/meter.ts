@@ -21,7 +21,7 @@ const ROUND_TRIP_US = 1_000;
 const SETTLE_US = 4_000;
 /** A new connection expects large replies, and admits few commands at a time until it has seen small ones. */
 const PINGS: readonly Words[] = Array.from({ length: 20 }, () => ['PING']);
-const ERROR = /(?:^|\r\n)-(?!NOTBUSY|ERR An LFU|ERR No samples)([A-Z]+ .*)/;
+const ERROR = /(?:^|\r\n)-(?!NOTBUSY|ERR An LFU|ERR No samples|Index already exists)([A-Z]\w* .*|.*no such index)/;
 
 export type Settings = Partial<Configuration>;
 
@@ -51,6 +51,7 @@ interface Script {
   readonly preparation: Words[];
   readonly elsewhere: Words[][];
   readonly measured: Words[];
+  readonly removals: Words[];
 }
 
 export class Meter {
@@ -85,7 +86,7 @@ export class Meter {
   /** `quietUs` passes between the preparation and the count. */
   async measure(text: string, shape: Shape, isReadOnly: boolean, quietUs = SETTLE_US): Promise<Cost> {
     const { stage, counts } = this;
-    const { fills, warmUp, preparation, elsewhere, measured } = this.#scriptOf(text, shape, isReadOnly);
+    const { fills, warmUp, preparation, elsewhere, measured, removals } = this.#scriptOf(text, shape, isReadOnly);
     const client = this.connect();
     for (const commands of [[['HELLO', '3'], ...fills], warmUp, [...preparation, ...PINGS]])
       assertNoError(await client.call(commands), text);
@@ -107,6 +108,8 @@ export class Meter {
       await stage.sleep(SETTLE_US);
     });
     const cost = { ...counts, roundTrips, frames, bytes, steps: stepsSinceReset() };
+    // The case itself may have removed the key.
+    if (removals.length > 0) await client.call(removals);
     if (/FLUSH(DB|ALL)/.test(text)) await this.#endFlush();
     for (const each of [client, ...others]) each.close();
     return cost;
@@ -122,7 +125,7 @@ export class Meter {
   #scriptOf(text: string, shape: Shape, isReadOnly: boolean): Script {
     const { repeats = 1, length = 1, hasOneKey = false, writes } = shape;
     const unique = ++this.#unique;
-    const script: Script = { fills: [], warmUp: [], preparation: [], elsewhere: [], measured: [] };
+    const script: Script = { fills: [], warmUp: [], preparation: [], elsewhere: [], measured: [], removals: [] };
     const [measured, preparation = ''] = text.split(' => ').reverse();
     const [firstKey] = keysOf(measured);
     const isShared = isReadOnly && writes !== 'its key';
@@ -133,10 +136,14 @@ export class Meter {
         const size = repeat === undefined || hasOneKey ? elements : 2;
         // The hash tag gives the key the same nodes in each measurement. A second key of a case is elsewhere.
         const tag = (hasOneKey ? 0 : at) + (repeat ?? 0) + (placeholder === firstKey?.[0] ? 0 : 1);
-        const name = `{${tag}}${placeholder.slice(1)}:${size}:${isShared ? 'shared' : unique}:`;
+        const { create, createScaled = create, remove } = FILLS[type];
+        const name =
+          remove === undefined
+            ? `{${tag}}${placeholder.slice(1)}:${size}:${isShared ? 'shared' : unique}:`
+            : `${type}:${unique}:`;
         if (filled.has(name)) return name;
         filled.add(name);
-        const { create, createScaled = create } = FILLS[type];
+        script.removals.push(...commandsOn(name, remove ?? '', 1, 1));
         script.fills.push(...commandsOn(name, shape.elements === undefined ? create : createScaled, size, 1));
         // The first write after a key has grown may load it.
         if (size > 2 && shape.elements !== undefined) script.warmUp.push(...commandsOn(name, FILLS[type].write, 1, 9));

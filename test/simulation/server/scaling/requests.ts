@@ -88,6 +88,23 @@ function withEvents(kind: RequestKind): RequestKind {
   };
 }
 
+function indexed(kind: RequestKind): RequestKind {
+  return {
+    ...kind,
+    prepare: (bench) =>
+      succeed(
+        bench
+          .plain('index')
+          .pipeline([
+            ['FT.CREATE', 'index', 'PREFIX', 1, 'document:', 'SCHEMA', 't', 'TAG'],
+            ...times(10, (at) => ['HSET', `document:${at}`, 't', 1]),
+            ['FT.INFO', 'index'],
+          ]),
+      ),
+    restore: (bench) => succeed(bench.plain('index').call('FT.DROPINDEX', 'index')),
+  };
+}
+
 const times = <T>(length: number, item: (at: number) => T): T[] => Array.from({ length }, (_, at) => item(at));
 const spread = (key: string, count: number): string[] => times(count, (at) => `${key}.${at}`);
 const tagged = (key: string, count: number): string[] => times(count, (at) => `{${key}}${at}`);
@@ -218,5 +235,14 @@ export const REQUESTS: Readonly<Record<string, RequestKind>> = {
   KEYS: withAllNodes(ALL_KEYS, 24, (key) => [['KEYS', `${key}*`]]),
   RANDOMKEY: withAllNodes(ALL_KEYS, 8, () => [['RANDOMKEY']]),
   'a step of SCAN': withAllNodes(ALL_KEYS, 8, () => [['SCAN', 0]]),
+  'FT.SEARCH': indexed(withAllNodes(ALL_KEYS, 6, () => [['FT.SEARCH', 'index', '@t:{1}', 'LIMIT', 0, 1]])),
+  'FT.INFO': indexed(withAllNodes(ALL_KEYS, 6, () => [['FT.INFO', 'index']])),
+  'FT.CREATE of an existing index': indexed({
+    send: (bench, key) =>
+      bench
+        .plain(key)
+        .call('FT.CREATE', 'index', 'SCHEMA', 't', 'TAG')
+        .then(() => []),
+  }),
   FLUSHALL: withAllNodes(ALL_KEYS, 12, () => [['FLUSHALL']]),
 };

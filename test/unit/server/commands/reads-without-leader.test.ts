@@ -31,7 +31,8 @@ const READS = `
   .filter((line) => line !== '');
 
 /** Read-only commands that are not tested here, mainly those that take no key or run a script. */
-const EXCLUDED = /^(dbsize|keys|lolwut|randomkey|scan|clusterscan|eval_ro|evalsha_ro|fcall_ro|object\|freq|dynamo.*)$/;
+const EXCLUDED =
+  /^(dbsize|keys|lolwut|randomkey|scan|clusterscan|eval_ro|evalsha_ro|fcall_ro|object\|freq|dynamo.*|ft\..*)$/;
 
 /** For each key, builds a command that adds one element. */
 const FILLING: Readonly<Record<string, (at: number, word: string) => string>> = {

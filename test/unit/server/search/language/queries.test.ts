@@ -1,6 +1,11 @@
 /** The meaning of queries in both dialects. The expectations follow RediSearch 8.0's grammars. */
 import test from 'ava';
-import { QUERY_BYTES_MAX, QUERY_CLAUSES_MAX, QUERY_DEPTH_MAX } from '../../../../../server/search/limits.js';
+import {
+  QUERY_BYTES_MAX,
+  QUERY_CLAUSES_MAX,
+  QUERY_DEPTH_MAX,
+  TERM_BYTES_MAX,
+} from '../../../../../server/search/limits.js';
 import { errorOf, printed, requestOf, VECTOR } from './query-text.js';
 
 const PARAMETERS = Object.entries({ v: VECTOR, k: '3', w: 'Red', low: '(5', nan: '\0\0\xc0\x7f\0\0\0\0' }).flat();
@@ -144,6 +149,8 @@ test('the length, depth and clauses of a query are limited, also through paramet
     t.regex(meaning(nested(QUERY_DEPTH_MAX + 1), dialect), /levels of nesting/);
     t.regex(meaning('-'.repeat(QUERY_BYTES_MAX), dialect), /levels of nesting/);
     t.regex(meaning('x'.repeat(QUERY_BYTES_MAX + 1), dialect), /a query is limited to \d+ bytes/);
+    for (const text of ['#', '@t:{#}', '%#%'])
+      t.regex(meaning(text.replace('#', 'x'.repeat(TERM_BYTES_MAX + 1)), dialect), /a word or tag/);
     const many = (item: string): string => item.repeat(QUERY_CLAUSES_MAX + 1);
     for (const text of [
       many('the '),
@@ -154,6 +161,9 @@ test('the length, depth and clauses of a query are limited, also through paramet
     ])
       t.regex(meaning(text, dialect), /words, tags and ranges/);
   }
-  const large = ['PARAMS', '2', 'p', 'x'.repeat(QUERY_BYTES_MAX / 4), 'DIALECT', '2'];
-  t.regex(`${errorOf(() => requestOf('$p $p $p $p', ...large))}`, /a query is limited to \d+ bytes/);
+  const large = ['PARAMS', '2', 'p', 'x'.repeat(TERM_BYTES_MAX), 'DIALECT', '2'];
+  t.regex(
+    `${errorOf(() => requestOf('$p '.repeat(QUERY_BYTES_MAX / TERM_BYTES_MAX), ...large))}`,
+    /a query is limited to \d+ bytes/,
+  );
 });
