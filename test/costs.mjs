@@ -55,6 +55,7 @@ export const SHORT_FORMS = {
   'integration/longest-values': [],
   'integration/memory-storage': [],
   'integration/migration/follow-documents': [],
+  'integration/migration/search-indexes': [],
   'integration/migration/sketches': ['a backup is restored *', 'RESTORE and import refuse *'],
   'integration/password-rotation': [],
   'integration/released': [],

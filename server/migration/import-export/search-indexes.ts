@@ -15,7 +15,7 @@ const INDEX_COUNT = /^search_number_of_indexes:(\d+)/m;
 const PLAIN_WORD = /^[\w$.:*@|,[\]-]+$/;
 /** These two also cover the texts of RediSearch and valkey-search. */
 export const INDEX_EXISTS: RegExp = /index .*already exists/i;
-export const NO_SUCH_INDEX: RegExp = /unknown index|no such index|index .*not found/i;
+const NO_SUCH_INDEX = /unknown index|no such index|index .*not found/i;
 
 /** Runs a command in database 0, and retries transient errors. Rejects if the connection fails. */
 export type Call = (...words: readonly (Buffer | string)[]) => Promise<NodeReply>;
