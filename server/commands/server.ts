@@ -39,6 +39,7 @@ import { RedirectSender } from '../notifications/tracking/redirect-sender.js';
 import { TrackedClients } from '../notifications/tracking/tracked-clients.js';
 import type { CommandTable } from '../protocol/catalog/command-table.js';
 import { Scripting } from '../scripting/scripting.js';
+import { newSearchCounters } from '../search/coordination/counters.js';
 import { Search } from '../search/search.js';
 import { LongValues } from './long-values.js';
 import { Saves } from './saves/saves.js';
@@ -230,6 +231,7 @@ export class Server {
     this.security.resetCounts();
     this.clients.totals.reset();
     this.node.counters.reset();
+    Object.assign(this.search.coordinator.counters, newSearchCounters());
     this.node.replica.expiry.reset();
     this.node.evictor.evicted = 0;
     this.node.scripts.evicted = 0;

@@ -70,6 +70,14 @@ groups:
           summary: "{{ $labels.instance }} has storage errors"
           description: The disk is failing, or files cannot be written. See the node's log.
 
+      - alert: CartwheelSearchMemoryFull
+        expr: cartwheel_search_indexes_over_limit > 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "An index on {{ $labels.instance }} does not fit in search-maxmemory"
+          description: Searches of that index can fail. Raise search-maxmemory, or drop an index. The node's log names it.
+
       - alert: CartwheelCertificateExpired
         expr: cartwheel_tls_certificate_expiry_timestamp_seconds - time() <= 0
         labels: { severity: critical }
@@ -183,6 +191,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its machine's memory"
           description: Lower maxmemory.
+
+      - alert: CartwheelSearchMemoryHigh
+        expr: cartwheel_search_memory_bytes / cartwheel_search_memory_max_bytes > 0.85
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of search-maxmemory"
+          description: At the limit, searches fail. Raise search-maxmemory, drop an index, or add nodes.
 
       - alert: CartwheelDiskLow
         expr: cartwheel_disk_free_bytes / cartwheel_disk_size_bytes < 0.1

@@ -1,7 +1,7 @@
 /** `DYNAMO STATUS`: the report of `cartwheel status`, collected over peer links. */
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { readInfo } from '../../client/info-text.js';
-import type { NodeView, RingReport, StatusReport } from '../../monitoring/cluster/status-report.js';
+import type { NodeView, RingReport, SearchView, StatusReport } from '../../monitoring/cluster/status-report.js';
 import { statusOf } from '../../monitoring/status/cluster-status.js';
 import { faultsOf, remediesOf } from '../../monitoring/status/faults.js';
 import { type NodeResponse, SECTIONS, VIEW_SECTIONS } from '../../monitoring/status/node-response.js';
@@ -62,7 +62,7 @@ function parseReport({ info, transfers, users }: NodeReport): NodeResponse {
   return { info: readInfo(info), transfers, users: users === null ? undefined : new Map(users) };
 }
 
-function viewOf({ node, statistics, clients, config }: Server): NodeView {
+function viewOf({ node, statistics, clients, config, search }: Server): NodeView {
   const { counters } = node;
   return {
     unreached: [...node.peers.values()].filter((peer) => !peer.reachable()).map(({ id }) => id),
@@ -71,7 +71,14 @@ function viewOf({ node, statistics, clients, config }: Server): NodeView {
     clients: clients.count,
     consolePort: config.consolePort,
     repaired: counters.read_repairs + counters.exchange_keys_pushed + counters.exchange_keys_pulled,
+    ...(search.registry.list().length > 0 && { search: searchViewOf(search) }),
   };
+}
+
+/** Omits the names of indexes, which the user may not be allowed to list. */
+function searchViewOf({ indexes }: Server['search']): SearchView {
+  const { documents, bytes, bytesMax, backlog, building, overLimit } = indexes.statistics();
+  return { documents, bytes, bytesMax, backlog, building, overLimit: overLimit.length };
 }
 
 function ringOf({ node }: Server, nodes: readonly NodeStatus[]): RingReport {

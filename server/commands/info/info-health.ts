@@ -2,7 +2,7 @@
 import type { Server } from '../server.js';
 import type { InfoField } from './info-section.js';
 
-export function healthFields({ node }: Server): InfoField[] {
+export function healthFields({ node, search }: Server): InfoField[] {
   const unready = node.readiness.check();
   const missing = node.copies.missing();
   const { short, withoutCopy, nodes } = missing;
@@ -14,5 +14,6 @@ export function healthFields({ node }: Server): InfoField[] {
     ['nodes_lacking_copies', nodes.join(',')],
     ['read_epoch', node.copies.readEpoch(missing) ?? 'incomplete'],
     ['store_failing', Number(node.replica.health.isStoreFailing)],
+    ['search_over_limit', Number(search.indexes.statistics().overLimit.length > 0)],
   ];
 }

@@ -5,6 +5,7 @@ import { healingSection } from './info-healing.js';
 import { memberSections } from './info-membership.js';
 import { peersSection } from './info-peers.js';
 import { keyspaceSection, processSections } from './info-process.js';
+import { searchSection } from './info-search.js';
 import type { InfoSection } from './info-section.js';
 import { sitesSection } from './info-sites.js';
 import { measuredSections } from './info-stats.js';
@@ -17,6 +18,7 @@ const SECTIONS: readonly InfoSection[] = [
   ...memberSections,
   peersSection,
   sitesSection,
+  searchSection,
   tlsSection,
   keyspaceSection,
 ];

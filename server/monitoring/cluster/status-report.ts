@@ -33,4 +33,18 @@ export interface NodeView {
   readonly consolePort: number;
   /** Keys repaired by read repair and anti-entropy since the node started. */
   readonly repaired: number;
+  /** Present only if the node has search indexes. */
+  readonly search?: SearchView;
+}
+
+/** A node's part of all search indexes. */
+export interface SearchView {
+  readonly documents: number;
+  readonly bytes: number;
+  readonly bytesMax: number;
+  /** Changed keys that are not indexed yet. */
+  readonly backlog: number;
+  /** Numbers of indexes that are being built, and that do not fit in `bytesMax`. */
+  readonly building: number;
+  readonly overLimit: number;
 }

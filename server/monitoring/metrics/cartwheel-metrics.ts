@@ -178,6 +178,21 @@ const STORE: readonly MetricRow[] = [
   metric('cache_evictions_total', 'cache_evictions', 'Objects evicted from the cache. They remain on disk.'),
 ];
 
+const SEARCH: readonly MetricRow[] = [
+  metric('search_indexes', 'search_number_of_indexes', 'Search indexes in the cluster.'),
+  metric('search_indexes_building', 'search_indexing', 'Indexes that this node is still building.'),
+  metric('search_indexes_over_limit', 'search_indexes_over_limit', 'Indexes that do not fit in search-maxmemory.'),
+  metric('search_memory_bytes', 'search_used_memory_indexes', 'Memory used by indexes on this node.'),
+  metric('search_memory_max_bytes', 'search_maxmemory', 'Memory limit for indexes on this node.'),
+  metric('search_documents', 'search_documents', 'Documents in the indexes of this node, as a replica.'),
+  metric('search_documents_failed', 'search_documents_failed', 'Keys on this node that do not fit their schema.'),
+  metric('search_backlog_keys', 'search_backlog_keys', 'Changed keys that this node has yet to index.'),
+  metric('search_shards_building', 'search_shards_building', 'Shards of indexes that this node has yet to build.'),
+  metric('search_queries_total', 'search_queries', 'Searches that this node coordinated.'),
+  metric('search_queries_failed_total', 'search_queries_failed', 'Coordinated searches that failed.'),
+  metric('search_differing_keys_total', 'search_differing_keys', 'Keys that searches read because replicas differed.'),
+];
+
 const TLS: readonly MetricRow[] = [
   ...metricBy('link', 'tls_certificate_expiry_timestamp_seconds', 'When the certificate expires, in UNIX time.', {
     clients: 'tls_certificate_not_after',
@@ -198,6 +213,7 @@ export const CARTWHEEL_ROWS: readonly MetricRow[] = [
   ...REPAIR,
   ...REBALANCE,
   ...STORE,
+  ...SEARCH,
   ...TLS,
 ];
 

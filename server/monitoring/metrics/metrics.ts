@@ -17,7 +17,7 @@ const START: Metric = { name: 'redis_start_time_seconds', type: 'gauge', help: '
 export async function metricsText(run: (...args: string[]) => Promise<unknown>, startedMs: number): Promise<string> {
   const runIfAllowed = (...args: string[]) => run(...args).catch(() => undefined);
   // Avoids `INFO everything`, whose `members` and `latency` sections are slow in a large cluster.
-  const infoText = await run('INFO', 'default', 'commandstats', 'latencystats', 'quorum', 'health');
+  const infoText = await run('INFO', 'default', 'commandstats', 'latencystats', 'quorum', 'health', 'search');
   const [cluster, histograms, spikes, slowLength, slowNewest] = await Promise.all([
     runIfAllowed('CLUSTER', 'INFO'),
     runIfAllowed('LATENCY', 'HISTOGRAM'),

@@ -2,7 +2,16 @@
 
 import { type InfoFields, numberOf, readPairs } from '../../client/info-text.js';
 import { differingKeyspaces, differingUsers, prefixOf } from './differences.js';
-import { DISK_FULL, EXPIRED, faultsOf, LOST, NO_MAJORITY, STORE_FAILING, STRICT_TRANSITION } from './faults.js';
+import {
+  DISK_FULL,
+  EXPIRED,
+  faultsOf,
+  LOST,
+  NO_MAJORITY,
+  SEARCH_OVER_LIMIT,
+  STORE_FAILING,
+  STRICT_TRANSITION,
+} from './faults.js';
 import type { NodeResponse } from './node-response.js';
 import { siteIn } from './site-status.js';
 import type {
@@ -152,6 +161,7 @@ function problemsIn(info: InfoFields): string[] {
     [EXPIRED]: hasExpired,
     [LOST]: Number(info.get('transfer_partitions_lost')) > 0,
     [NO_MAJORITY]: Number(info.get('strict_partitions_without_majority')) > 0,
+    [SEARCH_OVER_LIMIT]: info.get('search_over_limit') === '1',
     [STORE_FAILING]: info.get('store_failing') === '1',
     [STRICT_TRANSITION]: info.get('strict_state') === 'turning',
   };

@@ -4,6 +4,7 @@ import test from 'ava';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { infoField, sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { CARTWHEEL_ROWS } from '../../../server/monitoring/metrics/cartwheel-metrics.js';
+import { gatherStatus } from '../../../server/monitoring/status/gather.js';
 import { TestAuthority, tlsArgs } from '../certificates.js';
 import { runProgram } from '../processes.js';
 import { nameOf } from './samples.js';
@@ -77,6 +78,39 @@ test.serial('a read of siblings is counted', async (t) => {
   await sendCommand(port, 'GET', 'cart:1');
   t.is((await scrape()).values.get('cartwheel_reads_total{versions="2"}'), 1);
 });
+
+test.serial(
+  'metrics describe the indexes, and one that does not fit is a fault until the limit is raised',
+  async (t) => {
+    t.notRegex(String(await sendCommand(port, 'INFO')), /# Search/);
+    await sendCommand(port, 'FT.CREATE', 'prices', 'PREFIX', '1', 'item:', 'SCHEMA', 'price', 'NUMERIC');
+    for (const price of ['1', '2', 'free']) await sendCommand(port, 'HSET', `item:${price}`, 'price', price);
+    await sendCommand(port, 'FT.SEARCH', 'prices', '*');
+    t.regex(String(await sendCommand(port, 'INFO')), /# Search/);
+    await until('cartwheel_search_documents_failed', (count) => count === 1);
+    await until('cartwheel_search_documents', (count) => count === 2);
+    await until('cartwheel_search_shards_building', (count) => count === 0);
+    const { values } = await scrape();
+    const names = ['indexes', 'indexes_building', 'indexes_over_limit', 'queries_total', 'queries_failed_total'];
+    t.deepEqual(
+      names.map((name) => values.get(`cartwheel_search_${name}`)),
+      [1, 0, 0, 1, 0],
+    );
+    t.true(Number(values.get('cartwheel_search_memory_bytes')) > 0);
+
+    const troubles = async () => (await gatherStatus('127.0.0.1', port)).nodes.flatMap((node) => node.troubles);
+    await sendCommand(port, 'CONFIG', 'SET', 'search-maxmemory', '1');
+    await until('cartwheel_search_indexes_over_limit', (count) => count === 1);
+    t.deepEqual(await troubles(), ['an index does not fit in search-maxmemory']);
+    await sendCommand(port, 'CONFIG', 'SET', 'search-maxmemory', '0');
+    await until('cartwheel_search_documents', (count) => count === 2);
+    t.deepEqual(await troubles(), []);
+
+    await sendCommand(port, 'CONFIG', 'RESETSTAT');
+    t.is(await infoField(port, 'search', 'search_queries'), '0');
+    await sendCommand(port, 'FT.DROPINDEX', 'prices');
+  },
+);
 
 test.serial('metrics show a dead node as unreachable, and its hints as pending until it restarts', async (t) => {
   const dead = cluster.node(2);
