@@ -84,6 +84,8 @@ export const DOCUMENT_READS_MAX = 4;
 
 /** The hits, keys and documents that one search may hold on a node. Concurrent searches wait beyond it. */
 export const SEARCH_MEMORY_BYTES_MAX = 256 * 2 ** 20;
+/** How often a search begins again because its index has changed. */
+export const INDEX_CHANGES_MAX = 4;
 /** Searches that are running or queued on their coordinator. */
 export const QUEUED_SEARCHES_MAX = 16_384;
 /** A reply pauses after this many bytes. A shorter value counts as the minimum, for the work of finding it. */

@@ -16,3 +16,10 @@ export function unsupported(feature: string, advice?: string): SearchError {
 export function overLimit(subject: string, limit: number, unit: string): SearchError {
   return new SearchError(`ERR ${subject} is limited to ${limit} ${unit}`);
 }
+
+/** The index was dropped, replaced or given another database while a command used it. */
+export class IndexChanged extends SearchError {
+  constructor() {
+    super('TRYAGAIN the index or its database has changed during the command');
+  }
+}

@@ -8,9 +8,9 @@ import { errorOf } from '../../commands/errors.js';
 import type { Reply } from '../../commands/reply.js';
 import type { Caller } from '../coordination/coordinator.js';
 import type { IndexDefinition } from '../definition/definition.js';
-import { NAME_BYTES_MAX } from '../limits.js';
+import { INDEX_CHANGES_MAX, NAME_BYTES_MAX } from '../limits.js';
 import type { RegisteredIndex } from '../registry/index-registry.js';
-import { SearchError } from '../search-error.js';
+import { IndexChanged, SearchError } from '../search-error.js';
 
 /** Libraries match this text, which Redis 8 has changed. */
 export const UNKNOWN_INDEX = 'Unknown index name';
@@ -49,6 +49,23 @@ export function callerOf({ connection }: Call): Caller {
 export async function findIndex(call: Call): Promise<RegisteredIndex | undefined> {
   if (call.job.selected !== 0) return undefined;
   return succeeded<RegisteredIndex | undefined>(await call.server.search.registry.find(indexName(call)));
+}
+
+/** Reads an index. If that changes meanwhile, or this node turns out to have missed a change, it begins again. */
+export async function readIndex<T>(
+  call: Call,
+  missingText: string,
+  read: (index: RegisteredIndex) => Promise<T>,
+): Promise<T> {
+  for (let changes = 0; ; changes++) {
+    const index = (await findIndex(call)) ?? fail(missingText, 'latin1');
+    checkAccess(call, index.definition, 'read');
+    try {
+      return await read(index);
+    } catch (error) {
+      if (!(error instanceof IndexChanged) || changes === INDEX_CHANGES_MAX) throw error;
+    }
+  }
 }
 
 /** Fails unless the user may read, or also write, every key that the index can contain. */

@@ -4,15 +4,15 @@
  */
 
 import type { Call, CommandRow, Handler } from '../../commands/command.js';
-import { fail } from '../../commands/command-error.js';
 import { binary, double, type Fields, type Reply, writeReply } from '../../commands/reply.js';
 import type { Counts } from '../coordination/inventory.js';
 import type { Field, IndexDefinition } from '../definition/definition.js';
 import type { LocalIndex } from '../feed/local-index.js';
 import type { Dialect } from '../query/lexer.js';
 import type { RegisteredIndex } from '../registry/index-registry.js';
+import { IndexChanged } from '../search-error.js';
 import { described } from './described.js';
-import { callerOf, checkAccess, findIndex, respondAfter, succeeded, UNKNOWN_INDEX } from './index-access.js';
+import { callerOf, readIndex, respondAfter, succeeded, UNKNOWN_INDEX } from './index-access.js';
 import { status } from './status-reply.js';
 
 const MIB = 1024 * 1024;
@@ -32,16 +32,16 @@ export function countUse(index: RegisteredIndex, dialect: Dialect): void {
 }
 
 const info: Handler = (call) => {
-  call.connection.requests.runAsFence(call.slot, 'listing', () => respondAfter(call, describeIndex(call)));
+  const describe = (): Promise<Reply> => readIndex(call, UNKNOWN_INDEX, (index) => describeIndex(call, index));
+  call.connection.requests.runAsFence(call.slot, 'listing', () => respondAfter(call, describe()));
 };
 
-async function describeIndex(call: Call): Promise<Reply> {
+async function describeIndex(call: Call, index: RegisteredIndex): Promise<Reply> {
   const { coordinator, indexes } = call.server.search;
-  const index = (await findIndex(call)) ?? fail(UNKNOWN_INDEX);
   const { definition } = index;
-  checkAccess(call, definition, 'read');
   const { documents, failures } = succeeded<Counts>(await coordinator.describe(index, callerOf(call)));
-  const local = indexes.get(index.id) ?? fail(UNKNOWN_INDEX);
+  const local = indexes.get(index.id);
+  if (local === undefined) throw new IndexChanged();
   const uses = USES.get(index) ?? { 1: 0, 2: 0 };
   return named({
     ...definitionFields(definition),

@@ -1,13 +1,13 @@
 /** `FT.SEARCH`. It is a fence on its connection, as `SCAN` is: it sees the earlier writes and none of the later ones. */
 
 import { type Call, type CommandRow, finish, type Handler } from '../../commands/command.js';
-import { CommandError, fail } from '../../commands/command-error.js';
+import { CommandError } from '../../commands/command-error.js';
 import type { SearchResult } from '../coordination/page.js';
 import { parseRequest } from '../query/parse-request.js';
 import type { SearchRequest } from '../query/request.js';
 import { excerpt } from '../search-error.js';
 import { described } from './described.js';
-import { callerOf, checkAccess, commandErrorOf, findIndex, indexName, succeeded } from './index-access.js';
+import { callerOf, commandErrorOf, indexName, readIndex, succeeded } from './index-access.js';
 import { countUse } from './info.js';
 import { respondWithResult } from './search-reply.js';
 
@@ -21,14 +21,14 @@ async function respondToSearch(call: Call): Promise<void> {
   else await respondWithResult(call, found.request, found.result);
 }
 
-async function runSearch(call: Call): Promise<{ request: SearchRequest; result: SearchResult }> {
-  // Libraries match this text, which Redis 8 has changed.
-  const index = (await findIndex(call)) ?? fail(`${excerpt(indexName(call))}: no such index`, 'latin1');
-  checkAccess(call, index.definition, 'read');
-  const request = parseRequest(index.definition, call.args.slice(2));
-  countUse(index, request.dialect);
+function runSearch(call: Call): Promise<{ request: SearchRequest; result: SearchResult }> {
   const { coordinator } = call.server.search;
-  return { request, result: succeeded<SearchResult>(await coordinator.search(index, request, callerOf(call))) };
+  // Libraries match this text, which Redis 8 has changed.
+  return readIndex(call, `${excerpt(indexName(call))}: no such index`, async (index) => {
+    const request = parseRequest(index.definition, call.args.slice(2));
+    countUse(index, request.dialect);
+    return { request, result: succeeded<SearchResult>(await coordinator.search(index, request, callerOf(call))) };
+  });
 }
 
 export const searchCommand: CommandRow = described({

@@ -40,7 +40,7 @@ export interface Caller {
   isCancelled(): boolean;
 }
 
-/** No method rejects. A `SearchError` is a limit that was reached, or an index that was dropped meanwhile. */
+/** No method rejects. A `SearchError` is a limit that was reached, or `IndexChanged`. */
 type Outcome<T> = Promise<T | Failure | SearchError>;
 
 const OVERLOADED: Failure = { code: 'Overloaded', reason: 'too many searches are in progress' };

@@ -6,7 +6,7 @@ import type { Target } from '../../../cluster/placement/target.js';
 import { sleep, type Timer } from '../../../cluster/ports/timers.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { IndexRegistry, RegisteredIndex } from '../registry/index-registry.js';
-import { SearchError } from '../search-error.js';
+import { IndexChanged, SearchError } from '../search-error.js';
 import { Attempt, type AttemptOwner, type AttemptParts } from './attempt.js';
 import { ABANDONED, type Declined, RESTART, Setback } from './interruption.js';
 import { PAUSE_MS, QUORUM_WAIT_US } from './limits.js';
@@ -120,7 +120,9 @@ export class Operation implements AttemptOwner {
     this.#task = task;
     try {
       return await task.guard(() => {
-        const [index, plan] = [this.#currentIndex(), this.#plan()];
+        const { index } = this.goal;
+        if (this.parts.registry.get(index.definition.name)?.id !== index.id) throw new IndexChanged();
+        const plan = this.#plan();
         if (!('teams' in plan)) throw this.#interruptionFor(plan);
         this.parts.paths['fallback consulted'] += Number(plan.hasFallbacks);
         this.parts.paths['evaluation spread'] += Number(this.#spreads);
@@ -141,16 +143,6 @@ export class Operation implements AttemptOwner {
   #timeoutError(): SearchError {
     const isWaiting = this.parts.node.clock.monotonicUs() - this.#pausedUs < 2_000 * PAUSE_MS.max;
     return new SearchError(isWaiting ? `${TIMED_OUT} while replicas were building the index or busy` : TIMED_OUT);
-  }
-
-  /** The search follows its index through a swap of databases, or a new creation with the same arguments. */
-  #currentIndex(): RegisteredIndex {
-    const { name, args } = this.goal.index.definition;
-    const index = this.parts.registry.get(name);
-    const now = index?.definition.args;
-    const isSame = now === args || (now?.length === args.length && now.every((arg, at) => arg.equals(args[at])));
-    if (index === undefined || !isSame) throw new SearchError(`${name}: no such index`);
-    return index;
   }
 
   get #spreads(): boolean {

@@ -8,7 +8,7 @@ import type { Document } from '../documents/document.js';
 import { evaluate } from '../evaluation/evaluate.js';
 import type { Hit, Hits, Statistics } from '../evaluation/hits.js';
 import { mergeHits, pageOf, wantedHits } from '../evaluation/order.js';
-import { needsStatistics, statisticsOf, sumStatistics } from '../evaluation/statistics.js';
+import { NO_STATISTICS, needsStatistics, statisticsOf, sumStatistics } from '../evaluation/statistics.js';
 import type { SearchRequest } from '../query/request.js';
 import type { Work } from '../work.js';
 import type { Attempt } from './attempt.js';
@@ -38,7 +38,7 @@ export class PageSearch {
   readonly #own = new Set<string>();
   #ownBytes = 0;
   #ownHits = NO_HITS;
-  #statistics = sumStatistics([]);
+  #statistics = NO_STATISTICS;
   /** How many hits on either side of the page are read with it. It doubles until it outruns the writers. */
   #margin = 0;
 
@@ -71,15 +71,17 @@ export class PageSearch {
     const isScored = needsStatistics(request);
     const verified = await verify(attempt, isScored ? request : undefined);
     const { differing } = verified;
-    this.#statistics = sumStatistics(verified.statistics);
-    if (differing.length === 0) return;
+    if (verified.statistics !== undefined) {
+      this.#statistics = sumStatistics(verified.statistics);
+      return;
+    }
     const [, theirs] = await Promise.all([
       this.#reads.readDiffering(verified),
       isScored && verified.isComplete ? this.#statisticsWithout(differing) : [],
     ]);
     const { documents } = await attempt.task.run(this.#reads.parse(differing));
-    if (isScored)
-      this.#statistics = sumStatistics([...theirs, await attempt.task.run(statisticsOf(request, documents))]);
+    const own = isScored ? await attempt.task.run(statisticsOf(request, documents)) : NO_STATISTICS;
+    this.#statistics = sumStatistics([...theirs, own]);
     await attempt.task.run(this.#takeOver(differing, documents));
   }
 

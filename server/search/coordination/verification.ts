@@ -19,8 +19,8 @@ export interface Verified {
   readonly differing: readonly string[];
   /** False if the replicas differ in more keys than these. */
   readonly isComplete: boolean;
-  /** Of each evaluator's shards, including the differing keys. Empty without a request. */
-  readonly statistics: readonly Statistics[];
+  /** Those of each evaluator. Undefined if anything has differed, because they may then lack acknowledged writes. */
+  readonly statistics: readonly Statistics[] | undefined;
 }
 
 /** Takes the request only if its statistics are needed. */
@@ -38,7 +38,8 @@ class Verification {
 
   async run(request: SearchRequest | undefined): Promise<Verified> {
     const { owner, parts } = this.attempt;
-    const statistics = await this.#open(request);
+    const opened = await this.#open(request);
+    const statistics = this.#pending.length + this.#differing.size === 0 ? opened : undefined;
     while (this.#pending.length > 0 && !this.#isFull) {
       await this.#examine(this.#pending.splice(-parts.thresholds.rangesPerRoundMax));
       const found = this.#differing.size + this.#pending.filter(({ range }) => range.depth > 0).length;

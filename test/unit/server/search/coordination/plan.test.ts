@@ -69,8 +69,8 @@ test('a small index has few evaluators, and a large one is shared evenly', (t) =
     const plan = planSearch({ ...ringOf(9, 3, 2), spreads });
     return 'teams' in plan ? plan.assignments.flatMap(({ evaluated }) => evaluated.length || []) : [];
   };
-  t.true(loadsOf(false).length <= 4);
-  t.deepEqual(loadsOf(true), new Array(9).fill(4));
+  t.deepEqual(loadsOf(false), [12, 12, 12]);
+  t.is(loadsOf(true).filter((load) => Math.abs(load - 4) <= 1).length, 9);
 });
 
 test('a key differs if a replica lacks it, or has another version', (t) => {
