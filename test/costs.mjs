@@ -141,6 +141,7 @@ export const SHORT_FORMS = {
   'simulation/server/profiles/leader-faults': [],
   'simulation/server/profiles/profiles': ['commands take effect exactly once around faults'],
   'simulation/server/run': ['a node that steps down while it announces its view *'],
+  'simulation/server/search/run': ['searches agree with the pure evaluator, *'],
   'simulation/server/score-index': [
     'the next leader has the index of a large set before *',
     'an index survives a clean restart, is rebuilt after *',
@@ -298,7 +299,7 @@ const LONG_RUN_WEIGHTS = [
   [/^simulation\/merging\/bounds$/, 600],
   [/^integration\/(exactly-once|installed)\.long$/, 400],
   [/^integration\/(chaos|elastic|(experiments|rolling-upgrade|sites\/(large|upgrade))\.long)$/, 250],
-  [/^simulation\/(merging\/random|sketches\/sketches|server\/(order\/)?run)$/, 250],
+  [/^simulation\/(merging\/random|sketches\/sketches|server\/(order\/|search\/)?run)$/, 250],
   [/^commands\/(random|large-key-cost|siblings\/siblings)$/, 250],
   [/mutations/, 100],
   [/^(commands|simulation\/sites)\/|\.(long|system)$/, 30],

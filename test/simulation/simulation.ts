@@ -80,6 +80,7 @@ export interface SimulationOptions {
     | 'leads'
     | 'once'
     | 'order'
+    | 'search'
     | 'server'
     | 'sketches'
     | 'strict'

@@ -17,6 +17,7 @@
  * npm run simulate -- --only server --seeds 2000 RESP clients of the whole server, under one fault at a time
  * npm run simulate -- --only order --seeds 5000  a healthy cluster must behave as one Redis; --workload NAME
  *                                                and --during nothing|join|claim|fault narrow the runs
+ * npm run simulate -- --only search --seeds 3000 searches must agree with the pure evaluator, under faults too
  * npm run simulate -- --nodes 100                ten minutes at about a dozen requests per second, while a
  *                                                few nodes join, leave and crash
  * ```
@@ -73,8 +74,8 @@ function* seeds(first: number, count: number, options: Plan['options']): Generat
 function report(result: SimulationResult, options: SimulationOptions, wasPrinted = false): void {
   console.log(`\nseed ${result.seed}: ${result.summary}`);
   for (const violation of result.violations) console.log(`  ${violation}`);
-  // The violations of `order` carry their own history.
-  if (!wasPrinted && options.only !== 'order')
+  // The violations of `order` carry their own history, and those of `search` are found at the end.
+  if (!wasPrinted && options.only !== 'order' && options.only !== 'search')
     for (const line of result.recent.slice(-LINES_SHOWN)) console.log(`    ${line}`);
   console.log(`  replay: ${replayCommand(options)}`);
 }

@@ -2,6 +2,7 @@ import { simulateMonotonicReads } from '../../../test/simulation/monotonic-reads
 import { simulateOrder } from '../../../test/simulation/server/order/run.js';
 import { PROFILES } from '../../../test/simulation/server/profiles/profiles.js';
 import { simulateServer } from '../../../test/simulation/server/run.js';
+import { simulateSearch } from '../../../test/simulation/server/search/run.js';
 import { type SimulationOptions, type SimulationResult, simulate } from '../../../test/simulation/simulation.js';
 import { simulateSketches } from '../../../test/simulation/sketches/run.js';
 import { simulateStrict } from '../../../test/simulation/strict.js';
@@ -22,6 +23,7 @@ const OCCASIONAL_PROFILES = [
 export async function runSeed(options: SimulationOptions): Promise<SimulationResult> {
   if (options.only === 'server') return { ...(await simulateServer(options)), seed: options.seed };
   if (options.only === 'order') return { ...(await simulateOrder(options)), seed: options.seed, paths: {} };
+  if (options.only === 'search') return { ...(await simulateSearch(options)), seed: options.seed };
   if (options.only === 'sketches') return simulateSketches(options);
   if (options.only === 'strict') return runStrict(options);
   if (options.only !== undefined) return { ...(await PROFILES[options.only](options)), seed: options.seed, paths: {} };

@@ -19,6 +19,7 @@ const SIMULATIONS = [
   'leads',
   'once',
   'order',
+  'search',
   'server',
   'sketches',
   'strict',

@@ -3,7 +3,7 @@ import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces
 import type { PlacementScheme } from '../../../cluster/ring/ring.js';
 import type { Thresholds } from '../../../cluster/thresholds.js';
 import { VERSION_MAX, VERSION_MIN } from '../../../cluster/wire/versions.js';
-import type { Times } from '../cluster.js';
+import type { ClusterOptions, Times } from '../cluster.js';
 import type { Prng } from '../prng.js';
 import { ROW } from '../small-cluster.js';
 
@@ -43,6 +43,8 @@ export interface Configuration {
   readonly cacheKeyspace?: KeyspaceRow;
   /** Keys with this prefix are strict. */
   readonly strictPrefix?: string;
+  /** Set if the cluster shares its network with other sites. */
+  readonly site?: ClusterOptions['site'];
   readonly times?: Times;
   readonly exchangePeriodMs?: number;
   /** Clients connect to this many of the nodes. */
@@ -159,9 +161,19 @@ export function machineOption({ machines }: Configuration, host: string): string
   return machines === undefined ? undefined : `machine-${Number.parseInt(host.slice(1), 10) % machines}`;
 }
 
-export function describeConfiguration({ keyspace, cacheKeyspace, thresholds, ...rest }: Configuration): string {
+export function describeConfiguration({ keyspace, cacheKeyspace, thresholds, site, ...rest }: Configuration): string {
   const { n, r, w, durability, sloppy } = keyspace;
-  return Object.entries({ ...rest, n, r, w, durability, sloppy, cacheN: cacheKeyspace?.n, ...thresholds })
+  return Object.entries({
+    ...rest,
+    site: site?.name,
+    n,
+    r,
+    w,
+    durability,
+    sloppy,
+    cacheN: cacheKeyspace?.n,
+    ...thresholds,
+  })
     .flatMap(([name, value]) => (value === undefined ? [] : `${name} ${value}`))
     .join(', ');
 }

@@ -1,5 +1,6 @@
 /** Starts a simulated cluster of whole servers, runs workloads on it, and collects their violations. */
 
+import type { Server } from '../../../server/commands/server.js';
 import type { Machine } from '../machine.js';
 import type { Prng } from '../prng.js';
 import type { SimulationResult } from '../simulation.js';
@@ -36,6 +37,7 @@ export interface Plan extends Pick<RunOptions, 'print'> {
   readonly verifiesOnlyAtEnd?: true;
   /** Extends the time after which the run counts as stuck. */
   readonly durationMs?: number;
+  readonly onServer?: (server: Server) => void;
 }
 
 /** Runs one step of a random workload, on a new connection to one of `machines`. */
@@ -46,7 +48,7 @@ type Schedule = (stage: Stage, burst: Burst, step: Step) => Promise<void>;
 
 export async function runWorkloads(plan: Plan, schedule: Schedule): Promise<ServerResult> {
   const { random, configuration, faults, print, title = faults.join(', '), durationMs = 0 } = plan;
-  const cluster = new ServerCluster(configuration, random.fork(), print);
+  const cluster = new ServerCluster(configuration, random.fork(), print, plan.onServer);
   const { scheduler, trace, violations, machines } = cluster.small;
   const stage = new Stage(cluster, configuration, random.fork(), faults, plan.mayPartition);
   const names = plan.workloads.map(({ name }) => name).join(', ');

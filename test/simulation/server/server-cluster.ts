@@ -34,7 +34,13 @@ export class ServerCluster {
   /** The nodes of all processes, including those that have ended. */
   readonly #nodes: ClusterNode[] = [];
 
-  constructor(configuration: Configuration, random: Prng, print: ((line: string) => void) | undefined) {
+  /** `onServer` is called for each process, before it serves anything. */
+  constructor(
+    configuration: Configuration,
+    random: Prng,
+    print: ((line: string) => void) | undefined,
+    private readonly onServer?: (server: Server) => void,
+  ) {
     const { keyspace, cacheKeyspace = [], clockReadUs, backgroundRate, unreplicatedPrefixes = [] } = configuration;
     const unreplicated = unreplicatedPrefixes.map((prefix) => ({ ...keyspace, prefix, n: 1, r: 1, w: 1 }));
     const { strictPrefix } = configuration;
@@ -131,6 +137,7 @@ export class ServerCluster {
     assert(process !== undefined);
     this.#nodes.push(node);
     const { server, listener } = simulatedServer(process.world, node);
+    this.onServer?.(server);
     await node.whenUsersSynced();
     const { incarnation } = process;
     if (!incarnation.alive) return;

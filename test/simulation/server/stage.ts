@@ -30,6 +30,8 @@ export class Stage {
   readonly origins: Machine[];
   /** Set while a profile injects faults, which `faults` does not list. Says whether they may cause this error. */
   excuses: ((reply: Reply) => boolean) | undefined;
+  /** False if the workload judges all error replies itself. */
+  checksErrors = true;
   /** Set if keys may get another leader without a fault. */
   movesLeaders = false;
   /** How many commands and transactions have succeeded. */
@@ -174,7 +176,7 @@ export class Stage {
     this.cluster.small.trace.line(machine.host, text);
     if (error === undefined && value !== 'QUEUED' && command[0] !== 'MULTI') this.successes++;
     if (reply.endedUs - sentUs > this.replyUsMax) this.report(`late reply: ${machine.host} ${text}`);
-    if (this.excuses?.(reply) && isCausedByFault(reply)) return;
+    if (!this.checksErrors || (this.excuses?.(reply) && isCausedByFault(reply))) return;
     const kind = error && replyViolation(reply, this.faultsSince(sentUs), this.configuration);
     if (kind) this.report(`${kind}: ${machine.host} ${text}`);
   }

@@ -1,0 +1,55 @@
+/** The short form of `npm run simulate -- --only search`, and the bugs that it must find. */
+import test, { type ExecutionContext } from 'ava';
+import { Attempt } from '../../../../server/search/coordination/attempt.js';
+import type { ResultOf } from '../../../../server/search/coordination/messages.js';
+import { DeadlineHeap } from '../../../../server/search/feed/deadline-heap.js';
+import { DocumentIndex } from '../../../../server/search/index/document-index.js';
+import { byMode, SEED } from '../../../run-mode.js';
+import { stubMethod } from '../../stub-method.js';
+import { TEST_TIMEOUT_MS } from '../../test-timeout.js';
+import { type Mutation, testMutations } from '../order/mutation-search.js';
+import { simulateSearch } from './run.js';
+
+test.serial('searches agree with the pure evaluator, under writes and faults', async (t) => {
+  for (let at = 0; at < byMode(12, 400); at++) {
+    t.timeout(TEST_TIMEOUT_MS);
+    const seed = byMode(1, SEED) + at;
+    const { violations } = await simulateSearch({ seed });
+    t.deepEqual(violations, [], `replay: npm run simulate -- --only search --seed ${seed}`);
+  }
+});
+
+test.serial('a seed determines a run of searches', async (t) => {
+  t.is((await simulateSearch({ seed: 1 })).traceHash, (await simulateSearch({ seed: 1 })).traceHash);
+});
+
+/** Only the replies count, not the final comparison of each index with its rows. */
+const expected = /^wrong /;
+
+const MUTATIONS: Readonly<Record<string, Mutation>> = {
+  'a skipped digest': {
+    expected,
+    firstSeed: 1,
+    plant(t: ExecutionContext) {
+      const { round } = Attempt.prototype;
+      stubMethod(t, Attempt.prototype, 'round', async function (this: Attempt, ...args) {
+        const results = await Reflect.apply(round, this, args);
+        const opened = args[0] === 'open' ? (results as Map<unknown, ResultOf<'open'>>).values() : [];
+        for (const { head } of opened) Object.assign(head, { digests: head.digests.map(() => ({ count: 0, sum: 0 })) });
+        return results;
+      });
+    },
+  },
+  'a missed removal': {
+    expected,
+    firstSeed: 1,
+    plant: (t) => stubMethod(t, DocumentIndex.prototype, 'delete', () => undefined),
+  },
+  'an ignored expiry': {
+    expected,
+    firstSeed: 1,
+    plant: (t) => stubMethod(t, DeadlineHeap.prototype, 'set', () => undefined),
+  },
+};
+
+testMutations(MUTATIONS, 'search', simulateSearch);

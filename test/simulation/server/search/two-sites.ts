@@ -1,0 +1,42 @@
+/** A second site is linked. Both write the same keys, and once they have merged, both must find the same documents. */
+import assert from 'node:assert/strict';
+import type { Sites } from '../../../../cluster/sites/sites.js';
+import { LINK_PORT } from '../../cluster.js';
+import type { Stage } from '../stage.js';
+import type { SearchClients } from './clients.js';
+import { REPLICATION_US } from './events.js';
+import { INDEX } from './random-requests.js';
+
+const WAIT_MS = 30_000;
+
+function sitesOf({ cluster }: Stage): Sites {
+  const sites = cluster.small.machines[0].node?.sites;
+  assert(sites !== undefined);
+  return sites;
+}
+
+export async function linkSecondSite(first: SearchClients, second: SearchClients): Promise<void> {
+  const both = [first, second];
+  const { model, stage } = first;
+  const { cluster } = second.stage;
+  const catchUp = async (): Promise<void> => {
+    await Promise.all(both.map((site) => sitesOf(site.stage).waitForSites(1, WAIT_MS)));
+    await stage.sleep(REPLICATION_US);
+  };
+  for (const machine of cluster.small.machines) machine.start();
+  await stage.until(() => cluster.isHealthy);
+  const link = await sitesOf(second.stage).add({ host: stage.cluster.small.machines[0].host, port: LINK_PORT }, false);
+  assert(typeof link !== 'string', `${link}`);
+  await catchUp();
+  await stage.until(() =>
+    cluster.small.machines.every((at) => cluster.serverOn(at)?.server.search.registry.get(INDEX)),
+  );
+  await second.search(second.stage.origins, 3);
+
+  model.disorder(REPLICATION_US);
+  await Promise.all(both.flatMap((site) => [site.burst(), site.write(site.stage.origins, 6, model.keys.slice(0, 4))]));
+  await catchUp();
+  model.reorder();
+  await first.settle();
+  await Promise.all(both.map((site) => site.search(site.stage.origins, 4)));
+}
