@@ -1,6 +1,6 @@
 /** HOT PATH. Extracts the values of an index's fields from a key. RediSearch has the same rules for what is valid. */
 
-import { bytesOfText, textOf } from '../../../cluster/bytes/short-bytes.js';
+import { binaryText, bytesOfText } from '../../../cluster/bytes/short-bytes.js';
 import { LATITUDE_MAX, LONGITUDE_MAX, positionOf, scoreOf } from '../../datatypes/geo/geohash.js';
 import { parseBound, parseDouble } from '../../datatypes/parse-double.js';
 import type { Selected } from '../../types/searchable.js';
@@ -9,7 +9,7 @@ import { foldCase } from '../definition/words.js';
 import { DOCUMENT_BYTES_MAX, DOCUMENT_VALUES_MAX, SORTED_BYTES_MAX } from '../limits.js';
 import type { StoredDocument } from './stored-document.js';
 import { type Terms, tagsOf, wordsOf } from './terms.js';
-import { normalized } from './vectors.js';
+import { normalize } from './vectors.js';
 
 /** The values of one field. The lists that do not belong to its type are empty. */
 export interface FieldValue {
@@ -47,7 +47,7 @@ const NUMBER_BYTES_MAX = 1024;
 const PLACE_BYTES_MAX = 128;
 
 export function documentOf(definition: IndexDefinition, stored: StoredDocument): Document | IndexingFailure {
-  const values: FieldValue[] = [];
+  const values = new Array<FieldValue>(definition.fields.length);
   let bytes = 0;
   let count = 0;
   for (const field of definition.fields) {
@@ -58,7 +58,7 @@ export function documentOf(definition: IndexDefinition, stored: StoredDocument):
     if (bytes > DOCUMENT_BYTES_MAX) return TOO_LARGE;
     const value = fieldValueOf(definition, field, items);
     if (value === undefined) return new IndexingFailure(`Invalid ${field.type} value for field \`${field.name}\``);
-    values.push(value);
+    values[field.position] = value;
   }
   return { key: stored.key, version: stored.version, writtenAt: stored.writtenAt, values };
 }
@@ -76,32 +76,34 @@ function isList(selected: Selected): selected is readonly Selected[] {
   return Array.isArray(selected);
 }
 
+function isString(selected: Selected): selected is Buffer {
+  return selected instanceof Uint8Array;
+}
+
 function bytesOf(item: Selected): number {
-  if (item instanceof Buffer) return item.length;
+  if (isString(item)) return item.length;
   return isList(item) ? item.length * Float32Array.BYTES_PER_ELEMENT : 0;
 }
 
 /** Undefined if an item is invalid. Nulls are skipped. */
 function fieldValueOf(definition: IndexDefinition, field: Field, all: readonly Selected[]): FieldValue | undefined {
-  const items = all.includes(null) ? all.filter((item) => item !== null) : all;
+  const items = all.length === 1 && all[0] !== null ? all : all.filter((item) => item !== null);
   if (items.length === 0) return MISSING;
   const { hasTypes } = definition.searchable;
   if (field.type === 'NUMERIC') return numbersOf(items, hasTypes);
   if (field.type === 'VECTOR') return vectorsOf(items, field, hasTypes);
-  const terms: Terms[] = [];
-  const numbers: number[] = [];
-  let sortValue: string | undefined;
-  for (const item of items) {
-    if (!(item instanceof Buffer)) return undefined;
-    const text = textOf(item);
-    sortValue ??= sortValueOf(text, field);
-    if (field.type === 'GEO') {
-      if (!addPlace(text, numbers)) return undefined;
-    } else if (field.isIndexed) {
-      terms.push(field.type === 'TAG' ? tagsOf(text, field) : wordsOf(text, definition.stopWords));
-    }
+  if (!items.every(isString)) return undefined;
+  const texts = items.map((item) => binaryText(item));
+  const sortValue = sortValueOf(texts[0], field);
+  if (field.type === 'GEO') {
+    const numbers: number[] = [];
+    return texts.every((text) => addPlace(text, numbers))
+      ? { sortValue, terms: NONE, numbers, vectors: NONE }
+      : undefined;
   }
-  return { sortValue, terms, numbers, vectors: NONE };
+  if (!field.isIndexed) return { sortValue, terms: NONE, numbers: NONE, vectors: NONE };
+  const terms = texts.map((text) => (field.type === 'TAG' ? tagsOf(text, field) : wordsOf(text, definition.stopWords)));
+  return { sortValue, terms, numbers: NONE, vectors: NONE };
 }
 
 /** Redis folds the case only if the field is `SORTABLE`. Otherwise it sorts by the stored value. */
@@ -114,11 +116,12 @@ function sortValueOf(text: string, { isSortable, isUnnormalized }: Field): strin
 }
 
 function numbersOf(items: readonly Selected[], hasTypes: boolean): FieldValue | undefined {
-  const numbers: number[] = [];
-  for (const item of items) {
-    const number = !hasTypes && item instanceof Buffer && item.length <= NUMBER_BYTES_MAX ? parseDouble(item) : item;
+  const numbers = new Array<number>(items.length);
+  for (let at = 0; at < items.length; at++) {
+    const item = items[at];
+    const number = !hasTypes && isString(item) && item.length <= NUMBER_BYTES_MAX ? parseDouble(item) : item;
     if (typeof number !== 'number' || Number.isNaN(number)) return undefined;
-    numbers.push(number);
+    numbers[at] = number;
   }
   return { sortValue: numbers[0], terms: NONE, numbers, vectors: NONE };
 }
@@ -141,7 +144,7 @@ function vectorsOf(items: readonly Selected[], field: VectorField, hasTypes: boo
     const vector = hasTypes ? vectorOfList(item, field) : vectorOfBytes(item, field);
     if (vector === undefined) return undefined;
     for (let at = 0; at < vector.length; at++) if (!Number.isFinite(vector[at])) return undefined;
-    vectors.push(normalized(vector, field.metric));
+    vectors.push(normalize(vector, field.metric));
   }
   return { sortValue: undefined, terms: NONE, numbers: NONE, vectors };
 }
@@ -157,6 +160,6 @@ function vectorOfList(item: Selected, { dimensions }: VectorField): Float32Array
 }
 
 function vectorOfBytes(item: Selected, { dimensions }: VectorField): Float32Array | undefined {
-  if (!(item instanceof Buffer) || item.length !== dimensions * Float32Array.BYTES_PER_ELEMENT) return undefined;
+  if (!isString(item) || item.length !== dimensions * Float32Array.BYTES_PER_ELEMENT) return undefined;
   return new Float32Array(new Uint8Array(item).buffer);
 }

@@ -11,6 +11,20 @@ import { TERM_BYTES_MAX } from '../limits.js';
  */
 export type Terms = Iterable<string>;
 
+/** An empty term stands for at most this much input. */
+const SKIPPED_BYTES_MAX = 16;
+/** A shorter string with one tag is handled at once. */
+const SHORT_TAG_BYTES = 128;
+
+/** Unlike a generator, it can be iterated more than once. */
+export class LazyTerms implements Terms {
+  constructor(private readonly start: () => Iterator<string>) {}
+
+  [Symbol.iterator](): Iterator<string> {
+    return this.start();
+  }
+}
+
 const PLAIN = 0;
 const SEPARATOR = 1;
 /** Line breaks and other control characters are dropped, but do not end a word. */
@@ -32,15 +46,17 @@ const STEM_WEIGHT = 0.2;
 const WEIGHT_MAX = 65_535;
 
 export function wordsOf(text: string, stopWords: ReadonlySet<string>): Terms {
-  return { [Symbol.iterator]: () => words(text, stopWords) };
+  return new LazyTerms(() => words(text, stopWords));
 }
 
 function* words(text: string, stopWords: ReadonlySet<string>): Generator<string> {
-  for (let at = 0; at < text.length; at++) {
+  let isRestOfWord = false;
+  for (let at = 0; at < text.length; ) {
     const start = at;
+    const end = Math.min(text.length, start + TERM_BYTES_MAX);
     let isPlain = true;
     let isWhole = true;
-    for (; at < text.length; at++) {
+    for (; at < end; at++) {
       const kind = CHARACTERS[text.charCodeAt(at)];
       if (kind === PLAIN) continue;
       if (kind === SEPARATOR) break;
@@ -48,9 +64,12 @@ function* words(text: string, stopWords: ReadonlySet<string>): Generator<string>
       if (kind !== FOLDED) isWhole = false;
       if (kind === ESCAPE) at++;
     }
-    const written = text.slice(start, Math.min(at, start + TERM_BYTES_MAX));
+    const written = isRestOfWord ? '' : text.slice(start, at);
     const word = isPlain ? written : foldCase(isWhole ? written : unescaped(written));
     yield stopWords.has(word) ? '' : word;
+    for (let read = start + word.length + SKIPPED_BYTES_MAX; read < at; read += SKIPPED_BYTES_MAX) yield '';
+    isRestOfWord = at >= end;
+    if (!isRestOfWord) at++;
   }
 }
 
@@ -65,22 +84,25 @@ function unescaped(written: string): string {
 }
 
 export function tagsOf(text: string, field: TagField): Terms {
-  if (field.separator === '') return [tagOf(text, field)];
-  if (text.length <= TERM_BYTES_MAX && !text.includes(field.separator)) return [tagOf(trimmed(text), field)];
-  return { [Symbol.iterator]: () => tags(text, field) };
+  const isOne = text.length <= SHORT_TAG_BYTES && (field.separator === '' || !text.includes(field.separator));
+  return isOne ? [tagOf(text, field)] : new LazyTerms(() => tags(text, field));
 }
 
 function* tags(text: string, field: TagField): Generator<string> {
   for (let start = 0; start < text.length; ) {
-    const found = text.indexOf(field.separator, start);
+    const found = field.separator === '' ? -1 : text.indexOf(field.separator, start);
     const end = found === -1 ? text.length : found;
-    yield tagOf(trimmed(text.slice(start, end)), field);
+    const written = text.slice(start, Math.min(end, start + TERM_BYTES_MAX));
+    const tag = tagOf(written, field);
+    yield tag;
+    for (let read = tag.length + SKIPPED_BYTES_MAX; read < written.length; read += SKIPPED_BYTES_MAX) yield '';
     start = end + 1;
   }
 }
 
-function tagOf(text: string, { isCaseSensitive }: TagField): string {
-  const tag = text.length > TERM_BYTES_MAX ? text.slice(0, TERM_BYTES_MAX) : text;
+/** Redis trims tags only if the field has a separator. */
+function tagOf(text: string, { separator, isCaseSensitive }: TagField): string {
+  const tag = separator === '' ? text : trimmed(text);
   if (isCaseSensitive) return tag;
   for (let at = 0; at < tag.length; at++) if (CHARACTERS[tag.charCodeAt(at)] === FOLDED) return foldCase(tag);
   return tag;

@@ -5,16 +5,15 @@ import type { Metric } from '../definition/definition.js';
 /** The kernel keeps this many partial sums: four registers of four lanes. */
 export const LANES = 16;
 
-/** For `COSINE`, a copy with length 1. A zero vector stays as it is, so its distance from every vector is 1. */
-export function normalized(vector: Float32Array, metric: Metric): Float32Array {
+/** For `COSINE`, scales it to length 1, and returns it. A zero vector stays, so its distance from all others is 1. */
+export function normalize(vector: Float32Array, metric: Metric): Float32Array {
   if (metric !== 'COSINE') return vector;
   let squares = 0;
   for (let at = 0; at < vector.length; at++) squares += vector[at] * vector[at];
   if (squares === 0) return vector;
   const length = Math.sqrt(squares);
-  const result = new Float32Array(vector.length);
-  for (let at = 0; at < vector.length; at++) result[at] = vector[at] / length;
-  return result;
+  for (let at = 0; at < vector.length; at++) vector[at] /= length;
+  return vector;
 }
 
 /** Takes normalized vectors. `L2` is the square of the Euclidean distance, as in Redis. */

@@ -2,7 +2,7 @@
 
 import type { IndexDefinition, TextField, VectorField } from '../definition/definition.js';
 import { stemOf } from '../documents/terms.js';
-import { normalized } from '../documents/vectors.js';
+import { normalize } from '../documents/vectors.js';
 import type { Query } from '../query/query.js';
 import type { SearchRequest } from '../query/request.js';
 import { fuzzyTest, patternTest, type TermTest } from './value-tests.js';
@@ -125,7 +125,8 @@ export class Plan {
   }
 
   #near({ field, vector, radius, yields }: Omit<Near, 'kind'> & { readonly yields: number | undefined }): Near {
-    const near: Near = { kind: 'near', field, vector: normalized(vector, field.metric), radius: Math.fround(radius) };
+    const normalized = normalize(vector.slice(), field.metric);
+    const near: Near = { kind: 'near', field, vector: normalized, radius: Math.fround(radius) };
     if (yields !== undefined) this.distances[yields] = near;
     return near;
   }

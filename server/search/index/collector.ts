@@ -9,7 +9,7 @@ import type { Pace, Work } from '../work.js';
 import type { Matches } from './matches.js';
 import type { Segment } from './segment.js';
 
-const MATCH_NS = 20;
+const MATCH_NS = 30;
 
 class Candidate {
   readonly writtenAt: number;
@@ -106,6 +106,6 @@ export class Collector {
     if (near === undefined) return Number.NaN;
     const column = segment.vectors[near.field.position];
     this.pace.spend(column.distanceNs(id));
-    return column.distance(id, near.vector, near.radius);
+    return column.distance(id, near);
   }
 }

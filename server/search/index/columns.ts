@@ -3,51 +3,46 @@
 import { isTextOf, textOf, writeText } from '../../../cluster/bytes/short-bytes.js';
 import type { Meter, Values } from './meter.js';
 
-/** Divides a sequence of items into rows. */
-export class Rows {
-  /** The items of all rows, including the one that is being written. */
-  length = 0;
-  #ends: Int32Array;
+/** A list of numbers in each row. */
+export class ListColumn<T extends Values> {
+  /** The values of all rows, and where each row ends. Both are replaced when the column grows. */
+  values: T;
+  ends: Int32Array;
+  /** Includes the values of the row that is being written. */
+  #length = 0;
+  #capacity = 0;
 
-  constructor(protected readonly meter: Meter) {
-    this.#ends = meter.count(new Int32Array(0));
+  constructor(
+    private readonly meter: Meter,
+    empty: T,
+  ) {
+    this.values = meter.count(empty);
+    this.ends = meter.count(new Int32Array(0));
   }
 
   startOf(row: number): number {
-    return row === 0 ? 0 : this.#ends[row - 1];
+    return row === 0 ? 0 : this.ends[row - 1];
   }
 
   endOf(row: number): number {
-    return this.#ends[row];
-  }
-
-  /** The items since the previous row belong to this one. */
-  finish(row: number): void {
-    if (row === this.#ends.length) this.#ends = this.meter.grown(this.#ends, row + 1);
-    this.#ends[row] = this.length;
-  }
-}
-
-/** A list of numbers in each row. */
-export class ListColumn<T extends Values> extends Rows {
-  /** Replaced when the column grows. */
-  values: T;
-  #capacity = 0;
-
-  constructor(meter: Meter, empty: T) {
-    super(meter);
-    this.values = meter.count(empty);
+    return this.ends[row];
   }
 
   /** Appends `count` values, and returns the place of the first. The caller then writes them. */
   extend(count: number): number {
-    const start = this.length;
+    const start = this.#length;
     if (start + count > this.#capacity) {
       this.values = this.meter.grown(this.values, start + count);
       this.#capacity = this.values.length;
     }
-    this.length += count;
+    this.#length += count;
     return start;
+  }
+
+  /** The values since the previous row belong to this one. */
+  finish(row: number): void {
+    if (row === this.ends.length) this.ends = this.meter.grown(this.ends, row + 1);
+    this.ends[row] = this.#length;
   }
 }
 

@@ -8,16 +8,16 @@ import { ListColumn, StringColumn } from './columns.js';
 import { HashTable, hashOf, NOT_FOUND } from './hash-table.js';
 import type { Meter } from './meter.js';
 import { Postings } from './postings.js';
-import { type TermFilter, termFilterOf } from './term-filters.js';
+import { hasLetters, lettersOf, type TermFilter, termFilterOf } from './term-filters.js';
 
 const UNKNOWN_STEM = -2;
-/** How many terms an expansion examines between two looks at its pace. */
-const SCANNED_TERMS = 128;
+/** How long an expansion filters terms before it looks at its pace. */
+const BATCH_NS = 20_000;
 
 export class Dictionary {
   readonly postings: Postings;
   readonly #texts: StringColumn;
-  /** For each term, its space and the number of its stem. */
+  /** For each term, its space, the number of its stem, and its `lettersOf`. */
   readonly #details: ListColumn<Int32Array>;
   readonly #table: HashTable;
   #count = 0;
@@ -48,9 +48,10 @@ export class Dictionary {
     if (found !== NOT_FOUND) return found;
     const term = this.#count;
     this.#texts.put(term, text);
-    const at = this.#details.extend(2);
+    const at = this.#details.extend(3);
     this.#details.values[at] = space;
     this.#details.values[at + 1] = UNKNOWN_STEM;
+    this.#details.values[at + 2] = lettersOf(text);
     this.postings.addTerm();
     this.#table.insert(hash, term);
     return this.#count++;
@@ -58,12 +59,12 @@ export class Dictionary {
 
   /** Finds or adds the indexed stem of a word. `NOT_FOUND` if it has none. */
   stemOf(term: number, word: string, pace: Pace): number {
-    const known = this.#details.values[2 * term + 1];
+    const known = this.#details.values[3 * term + 1];
     if (known !== UNKNOWN_STEM) return known;
-    pace.spend(500);
+    pace.spend(1000);
     const text = indexedStemOf(word);
     const stem = text === undefined ? NOT_FOUND : this.numberOf(STEMS, text);
-    this.#details.values[2 * term + 1] = stem;
+    this.#details.values[3 * term + 1] = stem;
     return stem;
   }
 
@@ -72,28 +73,36 @@ export class Dictionary {
     const filter = termFilterOf(test);
     const count = this.#count;
     const found: number[] = [];
-    for (let start = 0; start < count; start += SCANNED_TERMS) {
-      const end = Math.min(count, start + SCANNED_TERMS);
-      for (const term of this.#filtered(space, filter, start, end)) {
+    pace.spend(200 + 5 * test.text.length);
+    for (let next = 0; next < count; ) {
+      const accepted: number[] = [];
+      next = this.#filter(space, filter, next, count, accepted, pace);
+      for (const term of accepted) {
         const text = this.textOf(term);
         if (test.passes(text)) found.push(term);
-        if (pace.isDue(100 + testNs(test, text.length))) yield;
+        if (pace.isDue(200 + testNs(test, text.length))) yield;
       }
-      if (pace.isDue(2 * (this.#texts.endOf(end - 1) - this.#texts.startOf(start)))) yield;
+      if (pace.isDue(0)) yield;
     }
     return found;
   }
 
-  #filtered(space: number, filter: TermFilter, start: number, end: number): number[] {
+  /** Examines a batch of terms from `start` on, and returns where to continue. */
+  #filter(space: number, filter: TermFilter, start: number, end: number, accepted: number[], pace: Pace): number {
     const texts = this.#texts;
     const details = this.#details.values;
-    const terms: number[] = [];
-    for (let term = start, from = texts.startOf(start); term < end; term++) {
-      const to = texts.endOf(term);
-      if (details[2 * term] === space && filter(texts.values, from, to - 1)) terms.push(term);
-      from = to;
+    let term = start;
+    let spentNs = 0;
+    for (; term < end && spentNs < BATCH_NS; term++) {
+      spentNs += 5;
+      if (!hasLetters(filter, details[3 * term + 2]) || details[3 * term] !== space) continue;
+      const from = texts.startOf(term);
+      const to = texts.endOf(term) - 1;
+      spentNs += 30 + 3 * (to - from);
+      if (filter.accepts(texts.values, from, to, details[3 * term + 2])) accepted.push(term);
     }
-    return terms;
+    pace.spend(spentNs);
+    return term;
   }
 
   #hashOf(space: number, text: string): number {
@@ -102,7 +111,7 @@ export class Dictionary {
 
   #find(space: number, text: string, hash: number): number {
     let term = this.#table.first(hash);
-    while (term !== NOT_FOUND && !(this.#details.values[2 * term] === space && this.#texts.equals(term, text))) {
+    while (term !== NOT_FOUND && !(this.#details.values[3 * term] === space && this.#texts.equals(term, text))) {
       term = this.#table.next(hash);
     }
     return term;

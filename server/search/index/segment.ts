@@ -1,8 +1,8 @@
-/** HOT PATH. Some thousand documents, with their own dictionary and columns. It only grows, until it is dropped. */
+/** HOT PATH. Some thousands of documents, with their own dictionary and columns. It only grows, until it is dropped. */
 
 import type { Field, TextField } from '../definition/definition.js';
 import type { Document, FieldValue } from '../documents/document.js';
-import { type Terms, wordWeightOf } from '../documents/terms.js';
+import { LazyTerms, type Terms, wordWeightOf } from '../documents/terms.js';
 import { WORDS } from '../evaluation/plan.js';
 import type { Pace, Work } from '../work.js';
 import { ListColumn, StringColumn } from './columns.js';
@@ -10,6 +10,7 @@ import { Dictionary } from './dictionary.js';
 import { NOT_FOUND } from './hash-table.js';
 import { Meter } from './meter.js';
 import { VectorColumn } from './vector-column.js';
+import { VectorMemory } from './vector-memory.js';
 
 /** Follows the terms of each string, so that no phrase spans two. */
 const END_OF_STRING = -1;
@@ -26,6 +27,7 @@ export class Segment {
   count = 0;
   readonly meter: Meter;
   readonly dictionary: Dictionary;
+  readonly vectorMemory: VectorMemory;
   readonly keys: StringColumn;
   /** These four have a column at the position of each field that needs one. */
   readonly terms: ListColumn<Int32Array>[] = [];
@@ -57,12 +59,13 @@ export class Segment {
     meter.add(0, SEGMENT_HEAP_BYTES + FIELD_HEAP_BYTES * fields.length);
     this.meter = meter;
     this.dictionary = new Dictionary(meter, seed);
+    this.vectorMemory = new VectorMemory(meter, fields);
     this.keys = new StringColumn(meter);
     for (const field of fields) {
       const { position, type } = field;
       if (type === 'TAG' || type === 'TEXT') this.terms[position] = new ListColumn(meter, new Int32Array(0));
       if (type === 'NUMERIC' || type === 'GEO') this.numbers[position] = new ListColumn(meter, new Float64Array(0));
-      if (type === 'VECTOR') this.vectors[position] = new VectorColumn(meter, field);
+      if (type === 'VECTOR') this.vectors[position] = new VectorColumn(meter, this.vectorMemory, field);
       else if (type !== 'NUMERIC') this.sortStrings[position] = new StringColumn(meter);
     }
     this.shards = meter.count(new Int32Array(0));
@@ -71,12 +74,6 @@ export class Segment {
     this.lengths = meter.count(new Float64Array(0));
     this.removedIn = meter.count(new Float64Array(0));
     this.sizes = meter.count(new Int32Array(0));
-  }
-
-  get vectorBytes(): number {
-    let bytes = 0;
-    for (let at = 0; at < this.vectors.length; at++) bytes += this.vectors[at]?.bytes ?? 0;
-    return bytes;
   }
 
   /** Writes the next document, for `commit`. If it throws or is abandoned, the segment must take no other. */
@@ -97,7 +94,7 @@ export class Segment {
         for (const terms of value.terms) {
           for (const text of terms) {
             if (text !== '') this.#addTerm(id, field, text, pace);
-            if (pace.isDue(150 + 10 * text.length)) yield;
+            if (pace.isDue(250 + 20 * text.length)) yield;
           }
           const at = column.extend(1);
           column.values[at] = END_OF_STRING;
@@ -127,15 +124,15 @@ export class Segment {
     return this.removedIn[id] === Number.POSITIVE_INFINITY;
   }
 
-  /** Reconstructs a document, so that compaction can write it to another segment. */
+  /** Reconstructs a document of a closed segment, so that compaction can write it to another segment. */
   read(id: number): Document {
     const values = this.fields.map((field): FieldValue => {
-      const { position } = field;
+      const { type, position } = field;
       return {
         sortValue: this.sortValue(id, field),
-        terms: position in this.terms ? this.#termsAt(id, this.terms[position]) : [],
-        numbers: position in this.numbers ? numbersAt(id, this.numbers[position]) : [],
-        vectors: position in this.vectors ? this.vectors[position].vectorsAt(id) : [],
+        terms: type === 'TAG' || type === 'TEXT' ? this.#termsAt(id, this.terms[position]) : [],
+        numbers: type === 'NUMERIC' || type === 'GEO' ? numbersAt(id, this.numbers[position]) : [],
+        vectors: type === 'VECTOR' ? this.vectors[position].vectorsAt(id) : [],
       };
     });
     return { key: this.keys.textAt(id), version: this.versions[id] >>> 0, writtenAt: this.writtenAt[id], values };
@@ -172,12 +169,7 @@ export class Segment {
 
   /** Adds all but the terms, and returns its size. */
   #addValues(id: number, { type, position }: Field, { sortValue, numbers, vectors }: FieldValue): number {
-    if (type === 'VECTOR') {
-      const column = this.vectors[position];
-      for (const vector of vectors) column.push(vector);
-      column.finish(id);
-      return Int32Array.BYTES_PER_ELEMENT + vectors.length * column.vectorBytes;
-    }
+    if (type === 'VECTOR') return this.vectors[position].put(id, vectors);
     if (type === 'NUMERIC' || type === 'GEO') {
       const column = this.numbers[position];
       const start = column.extend(numbers.length);
@@ -192,9 +184,12 @@ export class Segment {
   #termsAt(id: number, column: ListColumn<Int32Array>): Terms[] {
     const strings: Terms[] = [];
     for (let start = column.startOf(id); start < column.endOf(id); ) {
-      const end = column.values.indexOf(END_OF_STRING, start);
       const from = start;
-      strings.push({ [Symbol.iterator]: () => this.#texts(column, from, end) });
+      const isOne = column.values[from] !== END_OF_STRING && column.values[from + 1] === END_OF_STRING;
+      const end = isOne ? from + 1 : column.values.indexOf(END_OF_STRING, from);
+      strings.push(
+        isOne ? [this.dictionary.textOf(column.values[from])] : new LazyTerms(() => this.#texts(column, from, end)),
+      );
       start = end + 1;
     }
     return strings;

@@ -82,7 +82,7 @@ export class Segments {
   #isFull(segment: Segment): boolean {
     if (segment.count >= this.sizes.documentsMax) return true;
     if (segment.meter.bytes < ARRAY_BYTES_MAX) return false;
-    const { vectorBytes } = segment;
+    const vectorBytes = segment.vectorMemory.bytes;
     return vectorBytes >= VECTOR_BYTES_MAX || segment.meter.bytes - vectorBytes >= ARRAY_BYTES_MAX;
   }
 }

@@ -2,11 +2,10 @@
 
 import type { Condition, Expansion, Near, Phrase } from '../evaluation/plan.js';
 import { IDF_OF_ALL, type Scorer } from '../evaluation/scorer.js';
-import { isInRadius, isInRange } from '../evaluation/value-tests.js';
 import type { Pace, Work } from '../work.js';
-import type { ListColumn } from './columns.js';
 import { NOT_FOUND } from './hash-table.js';
 import { type Matches, NO_MATCHES, summed, union, without } from './matches.js';
+import { scanNumbers } from './number-scan.js';
 import type { SegmentView } from './snapshot.js';
 import type { TermReader } from './term-reader.js';
 
@@ -14,8 +13,10 @@ import type { TermReader } from './term-reader.js';
 type Candidates = readonly number[] | undefined;
 
 /** Estimates for each document of a list that is built or merged, and for a condition itself. */
-const ID_NS = 10;
+const ID_NS = 15;
 const CONDITION_NS = 200;
+/** How many words of a long text are compared with a phrase before a look at the pace. */
+const PHRASE_COMPARISONS = 20_000;
 
 export class Selection {
   #visibleIds: readonly number[] | undefined;
@@ -58,7 +59,7 @@ export class Selection {
         return yield* this.#phrase(condition, within, scorer);
       case 'range':
       case 'radius':
-        return yield* this.#numbers(condition, within);
+        return { ids: yield* scanNumbers(this.view, condition, within, this.pace), scores: undefined };
       case 'near':
         return yield* this.#near(condition, within);
     }
@@ -140,7 +141,7 @@ export class Selection {
     if (having.ids.length === 0) return NO_MATCHES;
     const words = operands.map(({ space, text }) => dictionary.find(space, text));
     const ids: number[] = [];
-    const startsMax = Math.ceil(50_000 / words.length);
+    const startsMax = Math.ceil(PHRASE_COMPARISONS / words.length);
     for (const id of having.ids) {
       let isFound = false;
       for (const { position } of fields) {
@@ -149,7 +150,7 @@ export class Selection {
         for (let start = column.startOf(id); start < end && !isFound; start += startsMax) {
           const stop = Math.min(end, start + startsMax);
           isFound = hasSequence(column.values, words, start, stop);
-          if (this.pace.isDue((stop - start) * words.length)) yield;
+          if (this.pace.isDue(100 + 2 * (stop - start) * words.length)) yield;
         }
       }
       if (isFound) ids.push(id);
@@ -158,47 +159,11 @@ export class Selection {
     return summed(ids, having, NO_MATCHES);
   }
 
-  *#numbers(condition: Extract<Condition, { kind: 'range' | 'radius' }>, within: Candidates): Work<Matches> {
-    const column = this.view.segment.numbers[condition.field.position];
-    const count = within?.length ?? this.view.count;
-    const ids: number[] = [];
-    for (let next = 0; next < count; ) {
-      next = this.#scanNumbers(condition, column, within, next, count, ids);
-      if (this.pace.isDue(0)) yield;
-    }
-    return { ids, scores: undefined };
-  }
-
-  /** Examines the candidates from `from` on, until it has seen a thousand values. Returns where to continue. */
-  #scanNumbers(
-    condition: Extract<Condition, { kind: 'range' | 'radius' }>,
-    column: ListColumn<Float64Array>,
-    within: Candidates,
-    from: number,
-    count: number,
-    ids: number[],
-  ): number {
-    const { values } = column;
-    let seen = 0;
-    let next = from;
-    for (; next < count && seen < 1000; next++) {
-      const id = within === undefined ? next : within[next];
-      const end = column.endOf(id);
-      let at = column.startOf(id);
-      seen += end - at;
-      if (condition.kind === 'range') while (at < end && !isInRange(condition, values[at])) at++;
-      else while (at < end && !isInRadius(condition, values[at], values[at + 1])) at += 2;
-      if (at < end && (within !== undefined || this.view.isVisible(id))) ids.push(id);
-    }
-    this.pace.spend(5 * (next - from) + (condition.kind === 'range' ? 5 : 40) * seen);
-    return next;
-  }
-
-  *#near({ field, vector, radius }: Near, within: Candidates): Work<Matches> {
-    const column = this.view.segment.vectors[field.position];
+  *#near(near: Near, within: Candidates): Work<Matches> {
+    const column = this.view.segment.vectors[near.field.position];
     const ids: number[] = [];
     for (const id of this.#idsOf(within)) {
-      if (!Number.isNaN(column.distance(id, vector, radius))) ids.push(id);
+      if (!Number.isNaN(column.distance(id, near))) ids.push(id);
       if (this.pace.isDue(column.distanceNs(id))) yield;
     }
     return { ids, scores: undefined };

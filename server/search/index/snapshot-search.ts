@@ -1,7 +1,7 @@
 /** Answers a request from a snapshot, one segment at a time. */
 
 import type { Hits, Statistics } from '../evaluation/hits.js';
-import { nameOf, Plan, scoredTermsOf } from '../evaluation/plan.js';
+import { type Condition, nameOf, Plan, scoredTermsOf } from '../evaluation/plan.js';
 import { scorerOf } from '../evaluation/scorer.js';
 import { Frequencies } from '../evaluation/statistics.js';
 import type { SearchRequest } from '../query/request.js';
@@ -9,8 +9,11 @@ import { Pace, type Work } from '../work.js';
 import { Collector } from './collector.js';
 import { NOT_FOUND } from './hash-table.js';
 import { Selection } from './selection.js';
-import type { Snapshot } from './snapshot.js';
+import type { SegmentView, Snapshot } from './snapshot.js';
 import { TermReader } from './term-reader.js';
+
+/** Each level of a condition holds a list of matches. Deeper ones take a segment in parts, which bounds their memory. */
+const LEVELS_PER_PART = 16;
 
 export function* statisticsIn({ views, documents, length }: Snapshot, request: SearchRequest): Work<Statistics> {
   const pace = new Pace();
@@ -45,9 +48,26 @@ export function* hitsIn(snapshot: Snapshot, request: SearchRequest, statistics: 
   const reader = new TermReader(request.definition.fields, pace);
   const scorer = scorerOf(request, statistics);
   const collector = new Collector(request, plan, count, pace);
+  const partCount = Math.ceil(depthOf(plan.condition) / LEVELS_PER_PART);
   for (const view of collector.ranking.tieDirection === 1 ? snapshot.views : snapshot.views.toReversed()) {
-    const matches = yield* new Selection(view, reader, pace).select(plan.condition, undefined, scorer);
-    if (matches.ids.length > 0) yield* collector.add(view.segment, matches);
+    const selection = new Selection(view, reader, pace);
+    for (const part of partCount === 1 ? [undefined] : partsOf(view, partCount, pace)) {
+      const matches = yield* selection.select(plan.condition, part, scorer);
+      if (matches.ids.length > 0) yield* collector.add(view.segment, matches);
+    }
   }
   return yield* collector.hits();
+}
+
+function depthOf(condition: Condition): number {
+  if (condition.kind === 'not') return 1 + depthOf(condition.operand);
+  const operands: readonly Condition[] = 'operands' in condition ? condition.operands : [];
+  return 1 + operands.reduce((most, operand) => Math.max(most, depthOf(operand)), 0);
+}
+
+function partsOf(view: SegmentView, count: number, pace: Pace): number[][] {
+  const ids = view.visibleIds();
+  const length = Math.ceil(ids.length / count);
+  pace.spend(10 * view.count);
+  return Array.from({ length: count }, (_, part) => ids.slice(part * length, (part + 1) * length));
 }

@@ -40,8 +40,10 @@ export class SegmentView {
   }
 
   visibleIds(): number[] {
-    const ids: number[] = [];
-    for (let id = 0; id < this.count; id++) if (this.isVisible(id)) ids.push(id);
+    const ids = new Array<number>(this.count);
+    let length = 0;
+    for (let id = 0; id < this.count; id++) if (this.isVisible(id)) ids[length++] = id;
+    ids.length = length;
     return ids;
   }
 }

@@ -40,7 +40,7 @@ export class TermReader {
     const idf = scorer?.idf(space, condition.kind === 'term' ? condition.text : dictionary.textOf(term)) ?? 0;
     const ids: number[] = [];
     const scores: number[] = [];
-    this.pace.spend(300 + 20 * Math.min(end - at, within?.length ?? end));
+    this.pace.spend(300 + 25 * Math.min(end - at, within?.length ?? end));
     for (let place = 0; at < end; ) {
       const id = entries[at] >> ID_SHIFT;
       if (id >= view.count) break;

@@ -35,7 +35,7 @@ export function drawSchema(random: Prng): string {
     `VECTOR FLAT 6 TYPE FLOAT32 DIM ${random.pick([1, 2, 16, 17, 50])} DISTANCE_METRIC ${random.pick(['L2', 'COSINE', 'IP'])}`;
   const text = () => `TEXT ${maybe('NOSTEM')} ${maybe(`WEIGHT ${random.pick([0.5, 2, 10])}`)} ${sortable()}`;
   const tag = () => `TAG ${maybe('SEPARATOR ,')} ${maybe('CASESENSITIVE')} ${sortable()}`;
-  const types = [text, text, tag, tag, () => `NUMERIC ${sortable()}`, () => 'GEO', vector];
+  const types = [text, text, tag, tag, () => `NUMERIC ${sortable()}`, () => 'GEO', vector, vector];
   const isJson = random.chance(0.5);
   const fields = some(random, 1, 7, () => random.pick(types)()).map(
     (type, at) => `${isJson ? `$.f${at}${maybe('[*]')} AS ` : ''}f${at} ${type}`,
@@ -118,6 +118,8 @@ export function drawSearch(random: Prng, { fields, stopWords }: IndexDefinition)
     return `(${some(random, 2, 4, () => condition(depth - 1)).join(random.pick([' ', ' | ']))})`;
   };
   let query = random.chance(0.15) ? '*' : condition(3);
+  for (let level = random.chance(0.05) ? 20 : 0; level > 0; level--)
+    query = `(${condition(0)} ${level % 2 === 0 ? '' : '|'} (${query}))`;
   const vectorField = fields.find((field) => field.type === 'VECTOR');
   if (vectorField !== undefined && random.chance(0.4)) {
     const name = parameter(vectorField);
