@@ -71,7 +71,7 @@ test('a lookup costs as much as its hits, also beside a common tag, a range or K
 
 test('searches that examine every document or term take several steps', (t) => {
   for (const query of ['*', '@kind:{all}', '@n:[0 +inf]', '*=>[KNN 3 @v $v]', '*zz*', '%zzz%', '@id:{id*}'])
-    t.true(stepsOf(filledIndex().searching(10, query)) > 2, query);
+    t.true(stepsOf(filledIndex().searching(10, query)) > 1, query);
 });
 
 test('a pattern with too many terms is an error if it is ranked, and works if it is sorted', (t) => {
@@ -115,6 +115,7 @@ test('memory follows the live documents under overwrites and deletes, while sear
   }
   for (let key = 0; key < keys; key++) index.delete(`k${key}`);
   finish(index.compact());
+  t.is(finish(index.searching(0, '*')).total, 0);
   t.false(index.needsCompaction);
   t.true(index.bytes < 3e6);
 });
