@@ -15,6 +15,8 @@ import { SearchError } from '../search-error.js';
 import { described } from './described.js';
 import { checkAccess, findIndex, respondAfter, succeeded, UNKNOWN_INDEX } from './index-access.js';
 
+const REPLACED: Failure = { code: 'Refused', reason: 'another client has dropped the index or swapped its database' };
+
 async function drop(call: Call): Promise<Reply> {
   const { server, args } = call;
   if (args.length > 3) fail(wrongArity('ft.dropindex'));
@@ -27,10 +29,14 @@ async function drop(call: Call): Promise<Reply> {
   const { name } = index.definition;
   const outcome = new CombinedOutcome();
   if (deletes) await deleteDocuments(call, index, outcome);
-  // Another client may have replaced the index meanwhile.
-  if (outcome.failure === undefined && registry.get(name)?.id === index.id) outcome.add(await registry.drop(name));
+  if (outcome.failure === undefined) outcome.add(isCurrent(call, index) ? await registry.drop(name) : REPLACED);
   succeeded<undefined>(outcome.failure);
   return OK;
+}
+
+/** After a `SWAPDB`, the index lists the keys of another database than `index.db`. */
+function isCurrent({ server }: Call, { definition, id }: RegisteredIndex): boolean {
+  return server.search.registry.get(definition.name)?.id === id;
 }
 
 /** Stops at the first failure. Like other writes, it continues without its client. */
@@ -38,6 +44,7 @@ async function deleteDocuments(call: Call, index: RegisteredIndex, outcome: Comb
   let hasDeleted = false;
   const failure = await call.server.search.coordinator.keys(index, { isCancelled: () => false }, async (keys) => {
     for (let at = 0; at < keys.length && outcome.failure === undefined; at += KEYS_PER_BATCH) {
+      if (!isCurrent(call, index)) return false;
       const deletions = keys.slice(at, at + KEYS_PER_BATCH).map((key) => deleteKey(call, index, key));
       hasDeleted = true;
       for (const result of await Promise.all(deletions)) outcome.add(result);

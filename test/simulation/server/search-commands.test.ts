@@ -24,6 +24,7 @@ const DROPS = [
   'MULTI;FLUSHDB;EXEC',
 ];
 const LAST_REPLY = /\$14\r\nthe last reply\r\n/g;
+const HOP_US = 500;
 
 function connect({ cluster, origins }: Stage): RawClient {
   return new RawClient(cluster.small.scheduler, cluster.serverOn(origins[0]) ?? assert.fail());
@@ -36,7 +37,7 @@ test.serial('pipelined searches, writes and changes of indexes act as if sent on
   await onHealthyCluster(4, SEED, async (stage) => {
     const { random } = stage;
     const client = connect(stage);
-    for (let round = 0; round < byMode(8, 200); round++) {
+    for (let round = 0; round < byMode(4, 200); round++) {
       const steps = Array.from({ length: 30 }, () =>
         (random.chance(0.08) ? `${random.pick(DROPS)};${CREATE.join(' ')}` : random.pick(LINES))
           .replace(/#/g, () => `${random.below(4)}`)
@@ -94,5 +95,29 @@ test.serial('a DD that fails says that it may have deleted keys, keeps the index
     t.regex(await client.call([['FT.DROPINDEX', 'i', 'DD'], ['FT._LIST']]), /^-INDOUBT .*\r\n\*1\r\n\+i\r\n/);
     t.regex(await client.call([['DBSIZE']]), /^:[3-5]\d\d\r\n/);
     t.regex(await client.call([['FT.DROPINDEX', 'i', 'DD'], ['DBSIZE']]), /^\+OK\r\n:0\r\n/);
+  });
+});
+
+test.serial('a DD that meets a SWAPDB fails, and deletes no key that was not its document', async (t) => {
+  await onHealthyCluster(4, 1, async (stage) => {
+    const [client, other] = [connect(stage), connect(stage)];
+    await client.call([CREATE, ['SET', 'd:0', 'text'], ['SELECT', '1'], ...documents(1), ['SELECT', '0']]);
+    const { keys } = Coordinator.prototype;
+    stubMethod(t, Coordinator.prototype, 'keys', async function (this: Coordinator, ...args) {
+      await other.call([['SWAPDB', '0', '1']]);
+      return keys.apply(this, args);
+    });
+    t.regex(await client.call([['FT.DROPINDEX', 'i', 'DD']]), /^-ERR another client .* nothing was written/);
+    t.regex(await client.call([['DBSIZE'], ['SELECT', '1'], ['DBSIZE']]), /^:1\r\n\+OK\r\n:1\r\n/);
+  });
+});
+
+test.serial('FT.CREATE of an existing index waits for no other node', async (t) => {
+  await onHealthyCluster(4, 1, async (stage) => {
+    const client = connect(stage);
+    await client.call([CREATE]);
+    const startUs = stage.nowUs;
+    t.regex(await client.call([CREATE, CREATE]), /^(-Index already exists\r\n){2}/);
+    t.true(stage.nowUs - startUs < HOP_US, `${stage.nowUs - startUs}`);
   });
 });

@@ -60,7 +60,7 @@ export const FILLS: Readonly<Record<string, Fill>> = {
   index: {
     create: `FT.CREATE $key PREFIX 1 $key SCHEMA t TAG n NUMERIC w TEXT v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2;
       (HSET $key:e# t all,e# n # w "some words" v 1234;) HSET $key:e1 w "some rare words"; FT.INFO $key`,
-    write: 'HSET $key:e# n #; FT.INFO $key',
+    write: 'HSET $key:e# n #',
     remove: 'FT.DROPINDEX $key DD',
   },
 };

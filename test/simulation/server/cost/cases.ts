@@ -108,10 +108,13 @@ const FILTERS =
   BF.EXISTS $bloom e# | BF.MEXISTS $bloom (e#) | BF.INFO $bloom | BF.CARD $bloom | BF.SCANDUMP $bloom 0
   BF.LOADCHUNK $bloom 1#0 v | BF.EXISTS $largebloom e#`);
 
-const SEARCHES =
-  cases(`FT.SEARCH $index '@t:{e1}' | FT.SEARCH $index '@t:{all} @t:{e1}' SORTBY n | FT.SEARCH $index rare
-  FT.SEARCH $index '@t:{e1}=>[KNN 1 @v $v]' DIALECT 2 PARAMS 2 v 1234 | FT.SEARCH $index '@t:{e1}' RETURN $n (f#)
-  FT.INFO $index | FT._LIST | FT.CREATE $index SCHEMA t TAG`);
+/** Each has one hit. They share a case, because filling the index takes most of the time. */
+const LOOKUPS = [
+  `FT.SEARCH $index '@t:{all} @t:{e1}' SORTBY n RETURN $n (f#)`,
+  'FT.SEARCH $index rare',
+  `FT.SEARCH $index '@t:{e1}=>[KNN 1 @v $v]' DIALECT 2 PARAMS 2 v 1234`,
+].join('; ');
+const SEARCHES = cases(`${LOOKUPS} | FT.INFO $index | FT._LIST | FT.CREATE $index SCHEMA t TAG`);
 
 const KEYS = cases(`DEL ($string) | UNLINK ($string) | EXISTS ($string) | EXISTS $hash | TOUCH ($string) | TYPE $hash
   RENAME $string $new | RENAME $hash $new | RENAMENX $string $new | COPY $string $new | MOVE $string 1 | DUMP $string
@@ -174,8 +177,7 @@ export const CASES: readonly Case[] = [
   ),
   ...cases('SORT $list ALPHA LIMIT 0 1 | SORT_RO $list BY nosort LIMIT 0 $n GET k*', ['elements'], true),
   ...cases('DEL $hash | UNLINK $hash | ARINFO $array', ['elements']),
-  ...cases(`FT.SEARCH $index * LIMIT 0 $n | FT.SEARCH $index '@n:[1 1]'`, ['elements']),
-  ...cases(`FT.SEARCH $index '*=>[KNN 1 @v $v]' DIALECT 2 PARAMS 2 v 1234`, ['elements']),
+  ...cases(`FT.SEARCH $index '@n:[1 inf]=>[KNN $k @v $v]' LIMIT 0 $n DIALECT 2 PARAMS 4 k $n v 1234`, ['elements']),
   ...cases('FT.DROPINDEX $index DD', ['elements'], true),
   ...cases('FT.CREATE new PREFIX 1 none: STOPWORDS $n (w#) SCHEMA t TAG; FT.DROPINDEX new', ['keys']),
   ...cases('ACL LIST | ACL USERS', ['users'], true),

@@ -39,6 +39,11 @@ const EXCEPTIONS: readonly Exception[] = [
       'It concerns keys that it does not name, and must see all earlier writes of its connection but no later one.',
   },
   {
+    dimension: 'a pipeline with writes to other keys',
+    labels: 'ft.search ft.info',
+    reason: 'It waits for those writes as for writes to its documents, beside which it is measured.',
+  },
+  {
     dimension: 'a pipeline with writes to its key',
     labels: `lmove rpoplpush bitop pfmerge sinterstore sunionstore sdiffstore zrangestore zunionstore zinterstore
       zdiffstore geosearchstore`,

@@ -129,7 +129,7 @@ export class Meter {
     const [measured, preparation = ''] = text.split(' => ').reverse();
     const [firstKey] = keysOf(measured);
     const isShared = isReadOnly && writes !== 'its key';
-    const filled = isShared ? this.#sharedKeys : new Set<string>();
+    const ownKeys = new Set<string>();
     const elements = shape.elements ?? 1 + (hasOneKey ? 100 : repeats);
     for (let at = 0; at < length; at++) {
       const key: Bindings['key'] = (placeholder, type, repeat) => {
@@ -140,7 +140,8 @@ export class Meter {
         const name =
           remove === undefined
             ? `{${tag}}${placeholder.slice(1)}:${size}:${isShared ? 'shared' : unique}:`
-            : `${type}:${unique}:`;
+            : `${type}:`;
+        const filled = isShared && remove === undefined ? this.#sharedKeys : ownKeys;
         if (filled.has(name)) return name;
         filled.add(name);
         script.removals.push(...commandsOn(name, remove ?? '', 1, 1));

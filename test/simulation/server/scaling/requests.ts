@@ -237,12 +237,5 @@ export const REQUESTS: Readonly<Record<string, RequestKind>> = {
   'a step of SCAN': withAllNodes(ALL_KEYS, 8, () => [['SCAN', 0]]),
   'FT.SEARCH': indexed(withAllNodes(ALL_KEYS, 6, () => [['FT.SEARCH', 'index', '@t:{1}', 'LIMIT', 0, 1]])),
   'FT.INFO': indexed(withAllNodes(ALL_KEYS, 6, () => [['FT.INFO', 'index']])),
-  'FT.CREATE of an existing index': indexed({
-    send: (bench, key) =>
-      bench
-        .plain(key)
-        .call('FT.CREATE', 'index', 'SCHEMA', 't', 'TAG')
-        .then(() => []),
-  }),
   FLUSHALL: withAllNodes(ALL_KEYS, 12, () => [['FLUSHALL']]),
 };

@@ -64,9 +64,10 @@ test.serial('a pause of writes holds back changes of indexes, but no search', as
 });
 
 test.serial('a node without free memory creates no index, but searches and drops', async (t) => {
-  const ask = await (await startNodes(t, 1, { storage: 'memory' })).connect();
-  await ask(CREATE, 'HSET a:1 t x', 'CONFIG SET maxmemory 1');
-  await untilMatch(() => ask('SET k v'), /^-OOM/);
+  const { nodes, connect } = await startNodes(t, 1);
+  const ask = await connect();
+  await ask(CREATE, 'HSET a:1 t x');
+  Object.defineProperty(nodes[0].server.node.evictor, 'isOutOfMemory', { get: () => true });
   t.regex(await ask('FT.CREATE j SCHEMA t TAG'), /^-OOM/);
   t.is(await ask(SEARCH, 'FT.DROPINDEX i DD', 'EXISTS a:1'), '*2 :1 a:1 +OK :0');
 });

@@ -14,8 +14,8 @@ export function askerOf(client: RawClient): Ask {
       .trimEnd();
 }
 
-export async function startNodes(t: ExecutionContext, count: number, options: Record<string, unknown> = {}) {
-  const nodes = count === 1 ? [await LiveServer.start(options)] : await LiveServer.startCluster(count, options);
+export async function startNodes(t: ExecutionContext, count: number) {
+  const nodes = count === 1 ? [await LiveServer.start({ partitions: 16 })] : await LiveServer.startCluster(count);
   t.teardown(async () => {
     await Promise.all(nodes.map((node) => node.stop()));
   });
