@@ -1,5 +1,6 @@
 /** On a quiet, repaired cluster: compares each replica's indexes with what clients read, and with each other. */
 import assert from 'node:assert/strict';
+import type { LocalIndex } from '../../../../server/search/feed/local-index.js';
 import { type ReadDocument, readDocument } from '../../../../server/search/feed/read-document.js';
 import { wholeShard } from '../../../../server/search/feed/version-table.js';
 import type { RegisteredIndex } from '../../../../server/search/registry/index-registry.js';
@@ -9,47 +10,46 @@ import type { Stage } from '../stage.js';
 import { indexesOn, indexOn, localHits } from './inspect.js';
 import { KEYS, TAGS } from './writes.js';
 
-/** The fields as a client reads them. Undefined unless the key is a document of the index. */
+/** Undefined unless the key is a document of the index. */
 type Fields = Record<string, unknown> | undefined;
 
-export async function clientFields(client: Client, name: string, key: string): Promise<Fields> {
-  const { value } = await client.call(name === 'json' ? 'JSON.GET' : 'HGETALL', key);
-  if (key.startsWith('other:')) return undefined;
-  if (typeof value === 'string') return JSON.parse(value);
-  const words = stringsOf(value);
-  const pairs = words.flatMap((word, at) => (at % 2 === 0 ? [[word, words[at + 1]]] : []));
-  return pairs.length === 0 ? undefined : Object.fromEntries(pairs);
+/** What one replica's index has of a key. */
+interface Indexed {
+  readonly host: string;
+  readonly key: string;
+  readonly isUnsure: boolean;
+  /** Its version, time, tag and number. */
+  readonly document: unknown[] | undefined;
+  readonly entry: unknown;
 }
 
-export async function checkIndex(stage: Stage, client: Client, name: string): Promise<void> {
+const COVERED_KEYS = KEYS.filter((key) => !key.startsWith('other:'));
+
+/** Returns the check. Its reads make leaders merge concurrent versions, which the indexes must not rely on. */
+export async function observeIndex(stage: Stage, name: string): Promise<(client: Client) => Promise<void>> {
   const { machines, cluster } = stage.cluster.small;
-  const node = client.machine.node;
-  assert(node !== undefined);
-  const unsure = new Set<string>();
-  for (const machine of machines) for (const { key } of await indexOn(stage, machine, name).caughtUp()) unsure.add(key);
-  const { registered } = indexOn(stage, client.machine, name);
-  for (const key of KEYS.filter((each) => !each.startsWith('other:'))) {
-    const fields = await clientFields(client, name, key);
-    const whole = await quorumRead(client.machine, registered, key, 'whole');
-    const part = await quorumRead(client.machine, registered, key, []);
-    const pairs = whole?.content.whole().map(([field, value]) => [field, `${value}`]);
-    const read: unknown = pairs && (name === 'json' ? JSON.parse(pairs[0][1]) : Object.fromEntries(pairs));
-    assert.deepEqual(read, fields, `the quorum read of ${key}`);
-    assert.deepEqual([part?.version, part?.writtenAt], [whole?.version, whole?.writtenAt], `a part of ${key}`);
-    if (unsure.has(key)) continue;
-    const isIndexed = fields !== undefined && fields.n !== 'no number';
-    const expected = isIndexed ? [whole?.version, whole?.writtenAt, fields.t, fields.n && Number(fields.n)] : undefined;
-    const primaries = cluster.primariesOf(key, node.keyspaces.of(key).n);
-    for (const machine of primaries)
-      assert.deepEqual(indexed(stage, machine, name, key, fields), expected, `${key} in ${name} on ${machine.host}`);
-    const shard = indexesOn(stage, client.machine).shards.of(cluster.addressOf(key));
-    const versions = primaries.map((machine) =>
-      indexOn(stage, machine, name)
-        .versions.entries(wholeShard(shard))
-        .find((entry) => entry.key === key),
-    );
-    for (const entry of versions) assert.deepEqual(entry, versions[0], `the versions of ${key} in ${name}`);
+  const observed: Indexed[] = [];
+  for (const machine of machines) {
+    const index = indexOn(stage, machine, name);
+    const unsure = await index.caughtUp();
+    for (const key of COVERED_KEYS) {
+      if (!cluster.primariesOf(key, machine.node?.keyspaces.of(key).n ?? 0).includes(machine)) continue;
+      const range = wholeShard(indexesOn(stage, machine).shards.of(cluster.addressOf(key)));
+      const entry = index.versions.entries(range).find((each) => each.key === key);
+      const isUnsure = unsure.some((each) => each.key === key);
+      observed.push({ host: machine.host, key, isUnsure, document: documentIn(index, key), entry });
+    }
   }
+  return async (client) => {
+    for (const key of COVERED_KEYS) {
+      const expected = await checkReads(client, indexOn(stage, client.machine, name).registered, key);
+      const replicas = observed.filter((each) => each.key === key && !each.isUnsure);
+      for (const { host, document, entry } of replicas) {
+        assert.deepEqual({ host, key, name, document }, { host, key, name, document: expected });
+        assert.deepEqual({ host, key, name, entry }, { host, key, name, entry: replicas[0].entry });
+      }
+    }
+  };
 }
 
 export async function quorumRead(
@@ -64,10 +64,30 @@ export async function quorumRead(
   return read;
 }
 
-function indexed(stage: Stage, machine: Machine, name: string, key: string, fields: Fields): unknown[] | undefined {
-  const index = indexOn(stage, machine, name);
-  const find = (query: string) => localHits(index, query).find((hit) => hit.key === key);
-  const hit = find('*');
-  const n = find('@n:[-inf +inf]') && (find(`@n:[${fields?.n ?? 0} ${fields?.n ?? 0}]`) ? fields?.n : Number.NaN);
-  return hit && [hit.version, hit.writtenAt, TAGS.find((tag) => find(`@t:{${tag}}`)), n && Number(n)];
+function documentIn(index: LocalIndex, key: string): unknown[] | undefined {
+  const find = (...words: string[]) => localHits(index, ...words).find((hit) => hit.key === key);
+  const hit = find('*', 'SORTBY', 'n');
+  return hit && [hit.version, hit.writtenAt, TAGS.find((tag) => find(`@t:{${tag}}`)), hit.sortValue];
+}
+
+/** Compares the quorum read of search with a client's. Returns what `documentIn` should find. */
+async function checkReads(client: Client, index: RegisteredIndex, key: string): Promise<unknown[] | undefined> {
+  const isJson = index.definition.name === 'json';
+  const whole = await quorumRead(client.machine, index, key, 'whole');
+  const part = await quorumRead(client.machine, index, key, []);
+  const fields = await clientFields(client, isJson, key);
+  const pairs = whole?.content.whole().map(([field, value]) => [field, `${value}`]);
+  const read: unknown = pairs && (isJson ? JSON.parse(pairs[0][1]) : Object.fromEntries(pairs));
+  assert.deepEqual({ key, fields: read }, { key, fields });
+  assert.deepEqual([key, part?.version, part?.writtenAt], [key, whole?.version, whole?.writtenAt]);
+  if (fields === undefined || fields.n === 'no number') return undefined;
+  return [whole?.version, whole?.writtenAt, fields.t, fields.n && Number(fields.n)];
+}
+
+async function clientFields(client: Client, isJson: boolean, key: string): Promise<Fields> {
+  const { value } = await client.call(isJson ? 'JSON.GET' : 'HGETALL', key);
+  if (typeof value === 'string') return JSON.parse(value);
+  const words = stringsOf(value);
+  const pairs = words.flatMap((word, at) => (at % 2 === 0 ? [[word, words[at + 1]]] : []));
+  return pairs.length === 0 ? undefined : Object.fromEntries(pairs);
 }

@@ -9,7 +9,7 @@ import { Client, type Command } from '../client.js';
 import { type Configuration, describeConfiguration, drawConfiguration } from '../configuration.js';
 import { ServerCluster } from '../server-cluster.js';
 import { Stage } from '../stage.js';
-import { checkIndex, clientFields } from './final-check.js';
+import { observeIndex } from './final-check.js';
 import { indexErrors, indexesOn } from './inspect.js';
 import { DEFINITIONS, KEYS, randomWrite, SHORT_TTL_MS_MAX } from './writes.js';
 
@@ -18,6 +18,9 @@ const RUN_US_MAX = 300_000 * MS;
 const VERIFY_CHANCE = 0.004;
 const WRITERS = 3;
 const SKEW_MS = 3000;
+/** With the small cache, most rows must be fetched from the store. */
+const CACHE_BYTES = { small: 2 ** 14, large: 2 ** 26 };
+const PARTITION_MS = 4000;
 
 /** Each resolves when it is over. */
 const EVENTS: Record<string, (stage: Stage, victim: Machine) => Promise<unknown>> = {
@@ -40,7 +43,7 @@ const EVENTS: Record<string, (stage: Stage, victim: Machine) => Promise<unknown>
       cluster.network.drop(one.host, other.host, RUN_US_MAX);
       cluster.network.drop(other.host, one.host, RUN_US_MAX);
     }
-    await stage.sleep(4000 * MS);
+    await stage.sleep(PARTITION_MS * MS);
     cluster.network.heal();
     for (const [one, other] of pairs) cluster.network.reset(one.host, other.host);
   },
@@ -95,8 +98,7 @@ export async function simulateFeed(seed: number, print?: (line: string) => void)
   const cluster = new ServerCluster(configuration, random.fork(), print);
   const stage = new Stage(cluster, configuration, random.fork(), [], true);
   const { machines, scheduler, trace, violations } = cluster.small;
-  // With the smallest cache, most rows must be fetched from the store.
-  const memoryBytesMax = random.pick([2 ** 14, 2 ** 26]);
+  const memoryBytesMax = random.pick(Object.values(CACHE_BYTES));
   trace.line('run', `cache ${memoryBytesMax}, ${describeConfiguration(configuration)}`);
   for (const machine of machines) {
     machine.options = { ...machine.options, memoryBytesMax };
@@ -120,7 +122,7 @@ async function play(stage: Stage): Promise<void> {
   const { cluster, random } = stage;
   await stage.until(() => cluster.isHealthy);
   let isWriting = true;
-  const keys = stage.someOf(KEYS).concat(stage.someOf(KEYS));
+  const keys = stage.someOf(KEYS).concat(random.pick(KEYS), random.pick(KEYS));
   const writers = Array.from({ length: WRITERS }, async () => {
     while (isWriting) {
       await send(stage, Array.from({ length: random.between(1, 4) }, () => randomWrite(random, keys)).flat());
@@ -130,13 +132,17 @@ async function play(stage: Stage): Promise<void> {
   await stage.sleep(random.below(200 * MS));
   await send(stage, DEFINITIONS);
   for (let left = random.between(1, 3); left > 0; left--) {
-    const [name, event] = random.pick([...Object.entries(EVENTS), ['partition', EVENTS.partition] as const]);
+    const [name, event] = random.pick(Object.entries(EVENTS));
     cluster.small.trace.line('run', name);
     await event(stage, random.pick(cluster.small.machines));
     await stage.until(() => cluster.small.machines.every((machine) => cluster.serverOn(machine) !== undefined));
     await stage.sleep(random.below(random.pick([1, 500]) * MS));
   }
+  // Without later writes, the conflicts are still there at the end.
+  const partition = random.chance(0.5) ? EVENTS.partition(stage, cluster.small.machines[0]) : undefined;
+  if (partition !== undefined) await stage.sleep((PARTITION_MS - 100) * MS);
   isWriting = false;
+  await partition;
   await Promise.all(writers);
   await checkAtRest(stage);
 }
@@ -150,12 +156,10 @@ async function checkAtRest(stage: Stage): Promise<void> {
   await cluster.repair();
   const client = connect(stage, stage.random.pick(machines));
   if (client === undefined) throw new Error('a node has not returned');
-  // A read makes the leader merge concurrent versions into the rows.
-  for (const key of KEYS) await clientFields(client, 'hashes', key);
-  await stage.sleep(500 * MS);
-  await cluster.repair();
   await stage.until(() => machines.every((machine) => indexesOn(stage, machine).statistics().building === 0));
-  for (const name of ['hashes', 'json']) await checkIndex(stage, client, name);
+  const checks = [await observeIndex(stage, 'hashes'), await observeIndex(stage, 'json')];
+  for (const { node } of machines) node?.replica.setMemoryLimit(CACHE_BYTES.large);
+  for (const check of checks) await check(client);
   for (const error of machines.flatMap((machine) => indexErrors(stage, machine))) stage.report(error);
 }
 
