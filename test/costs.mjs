@@ -127,6 +127,8 @@ export const SHORT_FORMS = {
     'a job that overwrites an expired field leads *',
   ],
   'simulation/server/expiry-reads': ['no read misses a field that *', 'a job does not revive *', 'only a read near *'],
+  'simulation/server/feed/feed': [],
+  'simulation/server/feed/scenarios': ['a build reads only *', 'beyond the memory limit *', 'readiness, CANSTOP *'],
   'simulation/server/hosts': ['jobs on a large collection and visits wait *'],
   'simulation/server/large-jobs': ['a script that finds each key in the previous one *'],
   'simulation/server/late-rows': [],

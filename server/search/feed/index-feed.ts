@@ -218,8 +218,9 @@ export class IndexFeed {
     this.#setState(partition, SCANNING);
     this.#writtenInScan.set(partition, written);
     this.#indexer.beginEpoch(partition);
-    for (const prefix of outermost(definition.prefixes))
-      if (goesOn()) await this.deps.node.replica.scans.scanDatabase(partition, db, takeRows, prefix);
+    const { counts, scans } = this.deps.node.replica;
+    for (const prefix of counts.hasNoLiveKeys(db, partition) ? [] : outermost(definition.prefixes))
+      if (goesOn()) await scans.scanDatabase(partition, db, takeRows, prefix);
     if (goesOn()) await this.#indexer.removeUnseen(partition);
     return written;
   }

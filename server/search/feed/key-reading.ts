@@ -4,9 +4,9 @@ import type { KeyState } from '../../../cluster/collections/data-type.js';
 import { elementsIn } from '../../../cluster/collections/element-rows.js';
 import { awaitingIn } from '../../../cluster/collections/key-state.js';
 import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
-import type { Element } from '../../../cluster/versioning/collection.js';
-import { someHistory, versionFingerprint } from '../../../cluster/versioning/encoded.js';
-import { LARGE } from '../../../cluster/versioning/kinds.js';
+import { collectionTypeOf, type Element } from '../../../cluster/versioning/collection.js';
+import { newestLiveSibling, soleValue, someHistory, versionFingerprint } from '../../../cluster/versioning/encoded.js';
+import { COLLECTION, LARGE } from '../../../cluster/versioning/kinds.js';
 import { decodeHeader, type LargeHeader } from '../../../cluster/versioning/large-collection.js';
 import { BaseVersions } from '../../../cluster/versioning/merging/base.js';
 import { MergedCollection } from '../../../cluster/versioning/merging/collection-parts.js';
@@ -43,6 +43,21 @@ export const NO_VALUE: KeyReading = {
   isUnsure: false,
   deadlines: new Deadlines(0),
 };
+
+/** Like `readKey`, but faster. Returns undefined unless the key is a live small document without siblings or rows. */
+export function readPlainKey(
+  definition: IndexDefinition,
+  key: string,
+  object: ObjectBytes,
+  moment: Pick<KeyState, 'nowMs' | 'flushedUpTo'>,
+): KeyReading | undefined {
+  const value = soleValue(object, COLLECTION);
+  if (value === undefined || newestLiveSibling(object, moment.nowMs) < 0) return undefined;
+  if (collectionTypeOf(value) !== definition.type || someHistory(object, refersToRows)) return undefined;
+  const deadlines = new Deadlines(moment.nowMs).add(object);
+  const document = smallDocument(definition, key, object, value, moment, deadlines);
+  return document && { version: document.version | 0, document, isUnsure: false, deadlines };
+}
 
 /** `held` is the state of `object`. Returns undefined if `rows` lacks something. */
 export function readKey(

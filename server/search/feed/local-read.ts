@@ -12,7 +12,7 @@ import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
 import type { LargeHeader } from '../../../cluster/versioning/large-collection.js';
 import type { IndexDefinition } from '../definition/definition.js';
 import { FEED_RETRY_MS, FETCHES_PER_KEY_MAX, KEY_READ_BYTES, VISIBLE_SEARCH_ROWS } from '../limits.js';
-import { type ElementRows, type KeyReading, NO_VALUE, readKey, visibleElement } from './key-reading.js';
+import { type ElementRows, type KeyReading, NO_VALUE, readKey, readPlainKey, visibleElement } from './key-reading.js';
 
 export interface ReadSource {
   readonly node: Pick<ClusterNode, 'replica' | 'keyspaces' | 'clock'>;
@@ -54,7 +54,11 @@ export class LocalRead implements ElementRows {
       return undefined;
     }
     this.bytes = object.length;
-    return readKey(definition, address.key, object, keyStateOf(node, address, object, node.clock.nowMs()), this);
+    const nowMs = node.clock.nowMs();
+    return (
+      readPlainKey(definition, address.key, object, { nowMs, flushedUpTo: node.replica.flushedUpTo(address.db) }) ??
+      readKey(definition, address.key, object, keyStateOf(node, address, object, nowMs), this)
+    );
   }
 
   /** Never rejects. */

@@ -1,29 +1,38 @@
 /** A JSON value as a document: an identifier is a path. */
 
 import { NO_DOTS, RollbackLog } from '../../../cluster/collections/rollback-log.js';
+import { COST_MS, expectWork } from '../../../cluster/ports/long-work.js';
 import { type Content, OBJECT, type Searchable, type Selected, type Selector } from '../searchable.js';
 import { Budget } from './budget.js';
 import { JsonDocument } from './document.js';
 import { JsonError } from './json-error.js';
 import { matchesOf } from './path-matches.js';
 import { Path, type Step } from './path-parser.js';
+import { type PlainPath, plainMatches, plainPathOf } from './plain-paths.js';
 import { printJson } from './text.js';
 import { isContainer, type Json } from './value.js';
 
 class PathSelector implements Selector {
+  readonly plain: PlainPath | undefined;
+
   constructor(
     readonly identifier: string,
     readonly steps: readonly Step[],
-  ) {}
+  ) {
+    this.plain = plainPathOf(steps);
+  }
 }
 
 /** No field can index an object, so a path that needs too much work makes its document fail. */
 const TOO_MUCH_WORK: readonly Selected[] = [OBJECT];
 
+const CONTAINER_STARTS = [...Buffer.from('{[')];
+
 class JsonContent implements Content {
   /** Shared by all paths, so that their number does not multiply the work. */
   readonly #budget: Budget;
   readonly #selected = new Map<Selector, readonly Selected[]>();
+  #parsed: unknown;
 
   constructor(private readonly document: JsonDocument) {
     this.#budget = new Budget(document.writtenBytes);
@@ -32,7 +41,11 @@ class JsonContent implements Content {
   select(selector: Selector): readonly Selected[] {
     const selected =
       this.#selected.get(selector) ??
-      withinBudget(() => this.#matches(selector).map((value) => this.#selectedOf(value))) ??
+      withinBudget(
+        () =>
+          this.#plainMatches(selector)?.map((value) => this.#selectedOfPlain(value)) ??
+          this.#matches(selector).map((value) => this.#selectedOf(value)),
+      ) ??
       TOO_MUCH_WORK;
     this.#selected.set(selector, selected);
     return selected;
@@ -40,6 +53,11 @@ class JsonContent implements Content {
 
   /** RediSearch's dialects 1 and 2 return only the first match, with scalars as plain text. */
   text(selector: Selector): Buffer | undefined {
+    const root = pathOf(selector).steps.length === 0 ? this.document.text() : undefined;
+    if (root !== undefined && CONTAINER_STARTS.includes(root[0])) return root;
+    const plain = this.#plainMatches(selector);
+    if (plain?.length === 0) return undefined;
+    if (typeof plain?.[0] === 'string') return Buffer.from(plain[0]);
     return withinBudget(() => {
       const [first = null] = this.#matches(selector);
       if (first === null) return undefined;
@@ -53,8 +71,26 @@ class JsonContent implements Content {
   }
 
   #matches(selector: Selector): Json[] {
-    if (!(selector instanceof PathSelector)) throw new Error('the selector belongs to another type');
-    return matchesOf(selector.steps, this.document.root?.value ?? null, this.#budget).map(({ value }) => value);
+    return matchesOf(pathOf(selector).steps, this.document.root?.value ?? null, this.#budget).map(({ value }) => value);
+  }
+
+  /** A document of several elements needs its tree anyway. */
+  #plainMatches(selector: Selector): readonly unknown[] | undefined {
+    const { document } = this;
+    const { plain } = pathOf(selector);
+    if (plain === undefined || document.size > 1) return undefined;
+    if (this.#parsed === undefined) {
+      expectWork(document.writtenBytes * COST_MS.jsonByte);
+      this.#parsed = JSON.parse(document.text().toString());
+    }
+    return plainMatches(plain, this.#parsed);
+  }
+
+  #selectedOfPlain(value: unknown): Selected {
+    this.#budget.spend(1, typeof value === 'string' ? value.length : 0);
+    if (typeof value === 'number' || typeof value === 'boolean' || value === null) return value;
+    if (typeof value === 'string') return Buffer.from(value);
+    return Array.isArray(value) ? value.map((item) => this.#selectedOfPlain(item)) : OBJECT;
   }
 
   #selectedOf(value: Json): Selected {
@@ -64,6 +100,11 @@ class JsonContent implements Content {
     if (!isContainer(value)) return value;
     return value.names === undefined ? value.values.map((item) => this.#selectedOf(item)) : OBJECT;
   }
+}
+
+function pathOf(selector: Selector): PathSelector {
+  if (!(selector instanceof PathSelector)) throw new Error('the selector belongs to another type');
+  return selector;
 }
 
 function withinBudget<T>(work: () => T): T | undefined {

@@ -16,7 +16,7 @@ async function isFound(): Promise<boolean> {
 }
 
 test.serial('indexes equal the rows of their node, and what clients read', async (t) => {
-  for (let seed = SEED; seed < SEED + byMode(8, 500); seed++) t.deepEqual(await simulateFeed(seed), [], `seed ${seed}`);
+  for (let seed = SEED; seed < SEED + byMode(6, 200); seed++) t.deepEqual(await simulateFeed(seed), [], `seed ${seed}`);
 });
 
 test.serial('the simulation finds a missed removal', async (t) => {

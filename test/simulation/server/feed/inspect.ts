@@ -29,7 +29,10 @@ export function indexOn(stage: Stage, machine: Machine, name: string): LocalInde
 
 /** What the node's own index finds, in the order of the keys. The query must not have text. */
 export function localHits({ index, registered }: LocalIndex, ...words: string[]): Hit[] {
-  const request = parseRequest(registered.definition, words.map((word) => Buffer.from(word)));
+  const request = parseRequest(
+    registered.definition,
+    words.map((word) => Buffer.from(word)),
+  );
   const scope = { shards: new Uint8Array(SHARDS_MAX).fill(1), excluded: new Set<string>() };
   const { best } = finish(index.search(request, scope, NO_STATISTICS, HITS_MAX));
   return best.toSorted((a, b) => (a.key < b.key ? -1 : 1));

@@ -111,6 +111,13 @@ test.serial(
       await t.throwsAsync(quorumRead(client.machine, registered, 'd:1', 'whole'), { message: /use RETURN/ });
       const part = await quorumRead(client.machine, registered, 'd:1', [{ identifier: 'f8' }]);
       t.is(part?.content.whole().join(' '), 't,red f8,x');
+      // Many new fields of a large hash bypass the cache.
+      await costOf('n', 5, ...fields(100).map((word) => `new${word}`));
+      t.is(
+        nodeOf(client.machine).replica.inspect(stage.cluster.small.cluster.addressOf('d:1').element('n')),
+        undefined,
+      );
+      t.deepEqual(await found(stage, client.machine, '@n:[5 5]'), ['d:1']);
     });
   },
 );

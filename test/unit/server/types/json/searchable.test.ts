@@ -37,6 +37,18 @@ test('RETURN gives the first match, with scalars as plain text', (t) => {
   t.is(`${content.whole()}`, `$,${TEXT}`);
 });
 
+test('paths that only name members select what the general evaluator selects', (t) => {
+  const texts = [TEXT, '[1,2]', '"x"', 'null', '{"o":{"2":"b","1":"a"},"a":[],"s":[null,{},1e300],"__proto__":-0.0}'];
+  const members = ['', '.s', '.i', '.z', '.a', '.o', '.o.s', '.a.length', '.constructor', '.__proto__', '.s.length'];
+  for (const text of texts) {
+    // A second element, here an unreachable sum, makes the document use its tree.
+    const elements = [newElement(KIND.root, Buffer.from(text)), newElement(`${KIND.sum}gone`, Buffer.from('1'))];
+    const [plain, general] = [contentOf(text), searchableJson.contentOf(elements)];
+    for (const selector of members.flatMap((each) => [path(`$${each}`), path(`$${each}[*]`)]))
+      t.deepEqual([plain.select(selector), plain.text(selector)], [general?.select(selector), general?.text(selector)]);
+  }
+});
+
 test('an invalid path gives its reason, and one that needs too much work cannot be indexed', (t) => {
   t.regex(`${searchableJson.selector('$.[')}`, /^invalid JSON path: .* at position 4$/);
   const content = contentOf(`${'['.repeat(100)}${']'.repeat(100)}`);
