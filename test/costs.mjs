@@ -143,6 +143,7 @@ export const SHORT_FORMS = {
   'simulation/server/profiles/leader-faults': [],
   'simulation/server/profiles/profiles': ['commands take effect exactly once around faults'],
   'simulation/server/run': ['a node that steps down while it announces its view *'],
+  'simulation/server/search/coordination': ['a paused replica is replaced *', 'a search needs a quorum *'],
   'simulation/server/search/run': ['searches agree with the pure evaluator, *'],
   'simulation/server/score-index': [
     'the next leader has the index of a large set before *',

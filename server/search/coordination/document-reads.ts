@@ -1,5 +1,6 @@
 /** Reads keys with a quorum, for the coordinator of a search. */
 
+import { isReachable } from '../../../cluster/placement/target.js';
 import { endOfTick } from '../../../cluster/ports/timers.js';
 import type { Selector } from '../../types/searchable.js';
 import { type Document, documentOf, IndexingFailure } from '../documents/document.js';
@@ -24,11 +25,14 @@ export class DocumentReads {
     return this.#read.get(key);
   }
 
-  read(keys: readonly string[]): Promise<void> {
-    return this.#readEach(keys, (key, document) => {
+  async read(keys: readonly string[]): Promise<void> {
+    let isAnyMissing = false;
+    await this.#readEach(keys, (key, document) => {
+      isAnyMissing ||= document === undefined;
       this.attempt.task.reserve(ITEM_BYTES.document + (document?.bytes ?? 0));
       this.#read.set(key, document);
     });
+    if (isAnyMissing) await this.#confirmSoleReplicas();
   }
 
   /** Reads the differing keys. If there are more than it knows, the reads repair these, and the search begins again. */
@@ -58,6 +62,16 @@ export class DocumentReads {
       yield;
     }
     return { documents, failures };
+  }
+
+  /** With R = 1, a fallback answers for a replica that has just failed, and reports its keys as missing. */
+  async #confirmSoleReplicas(): Promise<void> {
+    const { attempt } = this;
+    const sole = new Set([...attempt.plan.teams.values()].flatMap((team) => (team.length === 1 ? team : [])));
+    const remote = [...sole].filter(({ peer }) => peer !== undefined);
+    if (remote.length === 0) return;
+    if (!remote.every(isReachable)) throw new Setback({ code: 'ReadQuorumNotMet', answered: 0, needed: 1 });
+    await attempt.round('examine', undefined, new Map(remote.map((target) => [target, { split: [], listed: [] }])));
   }
 
   async #readEach(keys: readonly string[], take: (key: string, read: ReadDocument | undefined) => void): Promise<void> {

@@ -134,7 +134,8 @@ export class Responder {
   }
 
   #drop(job: Job): void {
-    if (job.respond !== undefined) return this.#send(job, DECLINED);
+    job.respond?.(encode(RESPONSE, DECLINED));
+    job.respond = undefined;
     job.timer?.stop();
     job.task.end();
     this.#jobs.delete(job.id);

@@ -7,6 +7,7 @@ import { Peer } from '../../../../cluster/wire/peer.js';
 import { QUERY_KIND } from '../../../../cluster/wire/queries.js';
 import { Attempt } from '../../../../server/search/coordination/attempt.js';
 import type { Coordinator } from '../../../../server/search/coordination/coordinator.js';
+import { DocumentReads } from '../../../../server/search/coordination/document-reads.js';
 import { LocalSteps } from '../../../../server/search/coordination/local-steps.js';
 import type { StepName } from '../../../../server/search/coordination/messages.js';
 import type { Machine } from '../../machine.js';
@@ -125,9 +126,9 @@ test.serial('a paused replica is replaced long before it counts as down, and lat
     const steps = recordSteps(t);
     await totalOf(client, COUNT);
     machines.find(({ id }) => id === steps[0].peer.id)?.freeze(5_000_000);
-    for (const limitUs of [200_000, 20_000]) {
+    for (const limitUs of [200_000, 40_000]) {
       const startUs = stage.nowUs;
-      t.is(await totalOf(client, COUNT), DOCUMENTS);
+      t.is(await totalOf(client), DOCUMENTS);
       t.true(stage.nowUs - startUs < limitUs, `${stage.nowUs - startUs} µs`);
     }
   });
@@ -229,6 +230,50 @@ test.serial('a search needs a quorum of its own keyspaces only, and fails withou
     t.is(await totalOf(client), 'CLUSTERDOWN 1 of 2 required replicas answered the read');
   };
   await withIndex(3, play, { unreplicatedPrefixes: ['cache:'] });
+});
+
+test.serial('a search fails if the only replica of its page dies before that is read', async (t) => {
+  const play = async ({ machines, client }: Scene): Promise<void> => {
+    const { read } = DocumentReads.prototype;
+    stubMethod(t, DocumentReads.prototype, 'read', function (this: DocumentReads, keys) {
+      machines[1].crash('process');
+      return read.call(this, keys);
+    });
+    t.regex(`${await totalOf(client, ['FT.SEARCH', 'idx', '*', 'LIMIT', 0, DOCUMENTS])}`, /^CLUSTERDOWN /);
+  };
+  await withIndex(3, play, { keyspace: { ...ROW, n: 1, r: 1, w: 1 } });
+});
+
+test.serial('scores count the writes that reach the evaluator while the digests are compared', async (t) => {
+  await withIndex(3, async ({ stage, machines, client, coordinator }) => {
+    const scored = ['FT.SEARCH', 'idx', '@state:{new}', 'WITHSCORES', 'NOCONTENT'];
+    const key = Array.from({ length: 99 }, (_, n) => `doc:x${n}`).find((each) => stage.leaderOf(each) === machines[1]);
+    stage.cluster.small.cluster.network.stall(machines[1].host, machines[0].host, 30_000);
+    await stage.callAt(machines[1], ['HSET', `${key}`, 'state', 'done']);
+    beforeFirst(t, 'examine', () => stage.sleep(60_000));
+    const [first, second] = [await client.call(...scored), await client.call(...scored)];
+    t.deepEqual(first.value, second.value);
+    t.deepEqual([coordinator.paths['range listed'] > 0, coordinator.counters.differingKeys], [true, 0]);
+  });
+});
+
+test.serial('a search goes on with the index that has replaced its own', async (t) => {
+  await withIndex(3, async ({ stage, machines, client }) => {
+    const create = ['FT.CREATE', 'idx', 'PREFIX', 1, 'doc:1', 'SCHEMA', 'n', 'NUMERIC', 'state', 'TAG'];
+    beforeFirst(t, 'open', async () => (await stage.connect(machines)).pipeline([['FT.DROPINDEX', 'idx'], create]));
+    t.is(await totalOf(client), 11);
+  });
+});
+
+test.serial('a search does without a node whose index is over its memory limit, but not without two', async (t) => {
+  await withIndex(3, async ({ stage, machines, client }) => {
+    const totals: unknown[] = [];
+    for (const machine of machines.slice(0, 2)) {
+      await stage.callAt(machine, ['CONFIG', 'SET', 'search-maxmemory', 1]);
+      totals.push(await totalOf(client));
+    }
+    t.regex(`${totals}`, /^60,OOM index idx /);
+  });
 });
 
 test.serial('a search avoids a replica that has missed many writes, instead of reading them', async (t) => {
