@@ -21,9 +21,10 @@ import type { ConsoleKey, InProcessClient } from './in-process-client.js';
 import { keyPage } from './key-page.js';
 import { KEY_TYPES } from './key-types.js';
 import { keyView } from './key-view.js';
-import { DELETE_BATCH_MAX, STREAMS_MAX, VALUES_MAX } from './limits.js';
+import { DELETE_BATCH_MAX, RESULT_FIELDS_MAX, STREAMS_MAX, VALUES_MAX } from './limits.js';
 import { deleteUnchanged, matchingKeys } from './pattern-delete.js';
 import type { RequestBody } from './request-body.js';
+import { indexDetails, indexNames, searchResults } from './search.js';
 import type { ConsoleSession } from './sessions.js';
 
 type ReportName = 'status' | 'history' | 'slowLog' | 'hotKeys' | 'bigKeys' | 'queues';
@@ -68,6 +69,18 @@ const KEY_HANDLERS: {
       args.list('keys', DELETE_BATCH_MAX).map((each) => ({ key: each.bytes('key'), version: each.text('version') })),
     ),
   ),
+  indexes: onIndexes(indexNames),
+  index: onIndexes((client, args) => indexDetails(client, args.bytes('index'))),
+  search: onIndexes((client, args) =>
+    searchResults(client, {
+      index: args.bytes('index'),
+      query: args.bytes('query'),
+      fields: args.bytesList('fields', RESULT_FIELDS_MAX),
+      sortBy: args.bytes('sortBy'),
+      isDescending: args.text('order') === 'desc',
+      offset: args.count('offset'),
+    }),
+  ),
   groups: async (params, session) => {
     const ofStream = inDatabase((client, args) => groupsOf(client, args.count('db'), args.bytes('key')));
     const streams = params.list('streams', STREAMS_MAX);
@@ -85,6 +98,12 @@ export async function handleApiCall(name: string, params: RequestBody, session: 
 function inDatabase<Result>(work: (client: InProcessClient, params: RequestBody) => Promise<Result>) {
   return (params: RequestBody, session: ConsoleSession): Promise<Result> =>
     session.inDatabase(params.count('db'), (client) => work(client, params));
+}
+
+/** Only database 0 has indexes. */
+function onIndexes<Result>(work: (client: InProcessClient, params: RequestBody) => Promise<Result>) {
+  return (params: RequestBody, session: ConsoleSession): Promise<Result> =>
+    session.inDatabase(0, (client) => work(client, params));
 }
 
 function onKey<Result>(work: (at: ConsoleKey, params: RequestBody) => Promise<Result>) {

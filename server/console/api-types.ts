@@ -23,6 +23,9 @@ export interface Api {
   bigKeys: [Nothing, BigKeysReport];
   queues: [Nothing, QueuesReport];
   groups: [{ readonly streams: readonly NamedKey[] }, readonly Group[]];
+  indexes: [Nothing, readonly string[]];
+  index: [{ readonly index: string }, IndexDetails];
+  search: [IndexQuery, SearchResults];
   types: [Nothing, readonly TypeForm[]];
   keys: [Search | (Omit<Search, 'pattern'> & { readonly prefix: string }), KeyPage];
   key: [NamedKey, KeyDetails];
@@ -166,4 +169,42 @@ export interface Group extends NamedKey {
   readonly oldestPending: string | null;
   /** Number of undelivered entries, or null if unknown. */
   readonly lag: number | null;
+}
+
+/** A search index. The counts are those of the cluster. */
+export interface IndexDetails {
+  /** The type of its keys, as in `FT.CREATE`. */
+  readonly on: string;
+  readonly prefixes: readonly string[];
+  readonly fields: readonly IndexField[];
+  readonly documents: number;
+  /** Number of keys that do not fit the schema. */
+  readonly failures: number;
+  /** The last such key that the serving node has met. */
+  readonly lastFailure: { readonly key: string; readonly reason: Excerpt } | null;
+}
+
+export interface IndexField {
+  readonly name: string;
+  /** The field of a hash, or a path. */
+  readonly identifier: string;
+  readonly type: string;
+  readonly options: string;
+}
+
+interface IndexQuery {
+  readonly index: string;
+  readonly query: string;
+  readonly fields: readonly string[];
+  /** A field, or empty for the order of relevance. */
+  readonly sortBy: string;
+  /** `desc` reverses the order of `sortBy`. */
+  readonly order: string;
+  readonly offset: number;
+}
+
+export interface SearchResults {
+  readonly total: number;
+  /** One value for each requested field. Null if the document lacks it. */
+  readonly rows: readonly { readonly key: string; readonly values: readonly (Excerpt | null)[] }[];
 }

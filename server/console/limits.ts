@@ -51,3 +51,8 @@ export const MATCHES_MAX = 200_000;
 /** Keys per request of a deletion by pattern, and the size of their names beyond which a request takes no more. */
 export const DELETE_BATCH_MAX = 250;
 export const DELETE_BATCH_BYTES = VALUE_BYTES_MAX / 2;
+
+/** Search results per page, the fields shown of each, and the size to which their values are truncated. */
+export const RESULTS_PER_PAGE = 20;
+export const RESULT_FIELDS_MAX = 6;
+export const RESULT_BYTES_MAX = 200;

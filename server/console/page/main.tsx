@@ -15,6 +15,7 @@ import { LoggedIn } from './login.js';
 import { colourOf } from './nodes.js';
 import { QueuesView } from './queues-view.js';
 import { linkTo, useRoute } from './route.js';
+import { SearchView } from './search-view.js';
 import { SitesView } from './sites-view.js';
 import { TopKeysView } from './top-keys-view.js';
 import type { ViewProps } from './view-props.js';
@@ -25,6 +26,7 @@ const VIEWS: readonly (readonly [name: string, title: string, view: FunctionComp
   ['load', 'Load', LoadView],
   ['top', 'Hot & big', TopKeysView],
   ['keys', 'Keys', KeysView],
+  ['search', 'Search', SearchView],
   ['queues', 'Queues', QueuesView],
 ];
 const STATUS_TIMEOUT_MS = 8000;
@@ -38,12 +40,21 @@ function needsAttention(status: StatusReport | undefined): boolean {
   return status !== undefined && (status.faults.length > 0 || writeWarnings(status).stopped !== undefined);
 }
 
+function hasIndexes(status: StatusReport | undefined): boolean {
+  return Object.values(status?.views ?? {}).some(({ search }) => search !== undefined);
+}
+
 function Console({ welcome, logOut }: { welcome: LoginInfo; logOut: () => void }) {
   const route = useRoute();
   const status = useQuery(() => callApi('status', {}, STATUS_TIMEOUT_MS), [], statusPollMs);
   const nodes = status.data?.nodes ?? [];
   for (const { id } of nodes) colourOf(id);
-  const views = VIEWS.filter(([name]) => name !== 'sites' || status.data?.site?.links.length);
+  const isOffered: Readonly<Record<string, boolean>> = {
+    sites: Boolean(status.data?.site?.links.length),
+    // A user who may not see the status may still search.
+    search: route.view === 'search' || status.failure?.status === 403 || hasIndexes(status.data),
+  };
+  const views = VIEWS.filter(([name]) => isOffered[name] ?? true);
   const [shown, , View] = views.find(([name]) => name === route.view) ?? VIEWS[0];
   const isUnhealthy = status.failure === undefined ? needsAttention(status.data) : status.failure.status !== 403;
   useEffect(() => {

@@ -244,7 +244,7 @@ longTest('the console enforces ACLs, and a user without permissions sees no data
 
   await logIn(page, 'nobody', 'pw');
   await waitForVerdict(page, 'may not view');
-  for (const view of ['cluster', 'load', 'top', 'queues', 'keys', 'keys&type=siblings', 'keys&key=cart:1']) {
+  for (const view of ['cluster', 'load', 'top', 'search', 'queues', 'keys', 'keys&type=siblings', 'keys&key=cart:1']) {
     await page.goto(`${address}#view=${view}`);
     await page.locator('main', { hasText: 'NOPERM', hasNotText: 'Loading' }).waitFor();
   }
