@@ -51,6 +51,7 @@ export const SHORT_FORMS = {
   ],
   'integration/libraries/node-redis-collections': [],
   'integration/libraries/rate-limiter-flexible': [],
+  'integration/libraries/search': ['* searches a cluster as a restricted user'],
   'integration/libraries/socket-io-streams': [],
   'integration/longest-values': [],
   'integration/memory-storage': [],
