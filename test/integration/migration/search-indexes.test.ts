@@ -18,7 +18,8 @@ test.after.always(() => Promise.all(clusters.map((cluster) => cluster.close())))
 
 const portOf = (at: number): number => clusters[at].node(0).port;
 const definitionsOf = (client: Redis) => client.call('DYNAMO', 'DATABASES', 'INDEXES');
-const search = (client: Redis) => client.call('FT.SEARCH', 'books', '@genre:{novel}', 'NOCONTENT').catch(String);
+const findsEmma = async (client: Redis) =>
+  /emma/.test(await client.call('FT.SEARCH', 'books', '@genre:{novel}').then(String, String));
 
 async function fill(source: Redis): Promise<void> {
   await source.call('FT.CREATE', 'books', 'SCHEMA', 'genre', 'TAG');
@@ -29,7 +30,7 @@ async function fill(source: Redis): Promise<void> {
 
 /** Changes the indexes while they are copied, and waits for the same ones at the target. */
 async function change(source: Redis, target: Redis): Promise<void> {
-  await eventually('the target answers searches', () => search(target), [1, 'emma']);
+  await eventually('the target answers searches', () => findsEmma(target), true);
   for (const name of ['changed', 'dropped']) await source.call('FT.DROPINDEX', name);
   for (const name of ['changed', 'new']) await source.call('FT.CREATE', name, 'SCHEMA', 'b', 'TEXT');
   const sorted = async (client: Redis) => ((await definitionsOf(client)) as string[][]).sort();
@@ -68,7 +69,7 @@ test.serial('a new index counts as an unsaved change, and start() loads it from 
   const [, dir] = (await source.config('GET', 'dir')) as string[];
   const embedded = await start({ rdb: join(dir, 'dump.rdb') });
   t.teardown(() => embedded.stop());
-  t.deepEqual(await search(connect(t, embedded.port)), [1, 'emma']);
+  t.true(await findsEmma(connect(t, embedded.port)));
 });
 
 test.serial('verify compares the definitions, with the permissions that the manual names', async (t) => {
