@@ -9,6 +9,8 @@ import { DeadlineHeap } from './deadline-heap.js';
 import type { KeyReading } from './key-reading.js';
 import { type EntryState, type KeyEntry, VersionTable } from './version-table.js';
 
+export const UNREADABLE_VERSION = 0;
+
 export class IndexedKeys {
   readonly index: DocumentIndex;
   readonly versions: VersionTable;
@@ -73,6 +75,15 @@ export class IndexedKeys {
     this.deadlines.set(entry, deadlines.nextMs);
     if (reading.isUnsure) this.unsure.add(entry);
     else if (this.unsure.size > 0) this.unsure.delete(entry);
+  }
+
+  /** Searches read the key from other replicas until `retryAtMs`. Those that have already begun keep its document. */
+  markUnreadable(key: string, shard: number, retryAtMs: number, epoch: number): void {
+    const entry = this.versions.find(shard, key) ?? this.versions.add(shard, key);
+    entry.epoch = epoch;
+    this.versions.update(entry, UNREADABLE_VERSION, entry.state);
+    this.deadlines.set(entry, retryAtMs);
+    this.unsure.add(entry);
   }
 
   remove(entry: KeyEntry): void {

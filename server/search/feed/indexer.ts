@@ -8,7 +8,7 @@ import type { Timers } from '../../../cluster/ports/timers.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import type { IndexDefinition } from '../definition/definition.js';
-import { FEED_STEP_BYTES, FETCHED_KEYS_MAX, KEY_READ_BYTES, REMOVALS_PER_STEP } from '../limits.js';
+import { FEED_RETRY_MS, FEED_STEP_BYTES, FETCHED_KEYS_MAX, KEY_READ_BYTES, REMOVALS_PER_STEP } from '../limits.js';
 import { SearchError } from '../search-error.js';
 import type { Work } from '../work.js';
 import { IndexedKeys } from './indexed-keys.js';
@@ -94,8 +94,11 @@ export class Indexer {
     for (let read = next(); read !== undefined; read = next()) {
       const { address } = read;
       const reading = read.attempt();
-      if (reading !== undefined)
-        yield* this.keys.update(address.key, this.deps.shards.of(address), reading, this.#epochs[address.partition]);
+      const shard = this.deps.shards.of(address);
+      const epoch = this.#epochs[address.partition];
+      if (reading === 'unreadable')
+        this.keys.markUnreadable(address.key, shard, this.deps.node.clock.nowMs() + FEED_RETRY_MS, epoch);
+      else if (reading !== undefined) yield* this.keys.update(address.key, shard, reading, epoch);
       else if (waiting.push(read) === FETCHED_KEYS_MAX) break;
       bytes += KEY_READ_BYTES + read.bytes;
       if (bytes < FEED_STEP_BYTES) continue;

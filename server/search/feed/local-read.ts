@@ -11,7 +11,7 @@ import type { Address } from '../../../cluster/ring/address.js';
 import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
 import type { LargeHeader } from '../../../cluster/versioning/large-collection.js';
 import type { IndexDefinition } from '../definition/definition.js';
-import { FEED_RETRY_MS, FETCHES_PER_KEY_MAX, KEY_READ_BYTES, VISIBLE_SEARCH_ROWS } from '../limits.js';
+import { FETCHES_PER_KEY_MAX, KEY_READ_BYTES, VISIBLE_SEARCH_ROWS } from '../limits.js';
 import { type ElementRows, type KeyReading, NO_VALUE, readKey, readPlainKey, visibleElement } from './key-reading.js';
 
 export interface ReadSource {
@@ -42,10 +42,10 @@ export class LocalRead implements ElementRows {
   ) {}
 
   /** Returns undefined if `fetch` is needed. The document's content is valid only until the replica is written. */
-  attempt(): KeyReading | undefined {
+  attempt(): KeyReading | 'unreadable' | undefined {
     const { address } = this;
     const { node, definition } = this.source;
-    if (this.#hasFailed) return unreadable(node.clock.nowMs());
+    if (this.#hasFailed) return 'unreadable';
     const held = this.#row(address);
     const object = held === undefined ? this.record : held;
     if (object === null) return NO_VALUE;
@@ -145,9 +145,4 @@ export class LocalRead implements ElementRows {
     if (!(error instanceof StoreError)) throw error;
     this.#hasFailed = true;
   }
-}
-
-/** Searches read the key from other replicas, until a later attempt succeeds. */
-function unreadable(nowMs: number): KeyReading {
-  return { version: 0, document: undefined, isUnsure: true, deadlines: { lastMs: 0, nextMs: nowMs + FEED_RETRY_MS } };
 }

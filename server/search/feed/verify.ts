@@ -13,6 +13,7 @@ import { documentOf, IndexingFailure } from '../documents/document.js';
 import { NO_STATISTICS } from '../evaluation/statistics.js';
 import { parseRequest } from '../query/parse-request.js';
 import { finish } from '../work.js';
+import { UNREADABLE_VERSION } from './indexed-keys.js';
 import { type KeyReading, NO_VALUE, readKey, visibleElement } from './key-reading.js';
 import type { LocalIndex } from './local-index.js';
 import type { LocalIndexes } from './local-indexes.js';
@@ -59,7 +60,8 @@ function* rowErrors(
     const partition = found?.address.partition ?? shards.partitionOf(entry?.shard ?? 0);
     const deadlineMs = entry === undefined ? Number.POSITIVE_INFINITY : feed.keys.deadlines.deadlineOf(entry);
     const isUnsure = entry !== undefined && feed.keys.unsure.has(entry);
-    if (feed.mayLag({ partition, key }) || deadlineMs <= nowMs || (isUnsure && entry.version === 0)) continue;
+    if (feed.mayLag({ partition, key }) || deadlineMs <= nowMs || (isUnsure && entry.version === UNREADABLE_VERSION))
+      continue;
     const reading = found?.reading ?? NO_VALUE;
     const expected =
       reading.version === undefined

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
 import type { ClusterNode } from '../../../../cluster/node.js';
+import { StoreError } from '../../../../cluster/ports/store.js';
 import { ADVANCE_PHASES } from '../../../../cluster/services/time-advance.js';
 import { Replica } from '../../../../cluster/storage/replica/replica.js';
 import { ReplicaScans } from '../../../../cluster/storage/replica/replica-scans.js';
@@ -136,6 +137,30 @@ test.serial('catching up ends under a steady load, and includes every earlier wr
     }
     isBusy = false;
     await load;
+  });
+});
+
+test.serial('a key is unsure while its rows cannot be read, and a failed scan is repeated', async (t) => {
+  const failing = { scans: 3, reads: true };
+  const [{ scanDatabase }, { readWithoutCaching }] = [ReplicaScans.prototype, Replica.prototype];
+  stubMethod(t, ReplicaScans.prototype, 'scanDatabase', function (this: ReplicaScans, ...args) {
+    return failing.scans-- > 0 ? Promise.reject(new StoreError('failed')) : scanDatabase.apply(this, args);
+  });
+  stubMethod(t, Replica.prototype, 'readWithoutCaching', function (this: Replica, address, waiter) {
+    if (failing.reads) waiter.loaded({ code: 'StoreFailed', reason: 'failed' }, undefined);
+    else readWithoutCaching.call(this, address, waiter);
+  });
+  await onCluster(1, async (stage, first) => {
+    await first.call('HSET', 'd:large', ...fields(600), 't', 'red');
+    await fill(first, 'd:', 50);
+    const client = await restartCold(stage, first.machine);
+    await client.call(...CREATE);
+    const index = indexOn(stage, client.machine, 'i');
+    const state = async () => [(await found(stage, client.machine)).length, (await index.caughtUp())[0]?.key];
+    t.deepEqual(await state(), [50, 'd:large']);
+    failing.reads = false;
+    await stage.sleep(SECOND_US);
+    t.deepEqual(await state(), [51, undefined]);
   });
 });
 
