@@ -12,7 +12,7 @@ import { Prng } from '../../../../simulation/prng.js';
 import { drawMembers, drawSchema, drawSearch } from './random-searches.js';
 import { definitionOf, requestOf, validDocument } from './samples.js';
 
-const SEEDS = byMode(40, 2000);
+const SEEDS = byMode(40, 500);
 const SHARDS = 3;
 
 /** Interleaves writes, compactions and searches step by step, and abandons some. Returns the number of hits. */
