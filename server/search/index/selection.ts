@@ -122,7 +122,7 @@ export class Selection {
 
   *#expansion(expansion: Expansion, within: Candidates, scorer: Scorer | undefined): Work<Matches> {
     const terms = yield* this.view.segment.dictionary.expand(expansion, this.pace);
-    // As in a merge sort, each list is merged with one that stands for as many terms.
+    // As in a merge sort, each list is merged with one that covers as many terms.
     const stack: Matches[] = [];
     for (let read = 1; read <= terms.length; read++) {
       let merged = this.reader.read(this.view, terms[read - 1], expansion, within, scorer);

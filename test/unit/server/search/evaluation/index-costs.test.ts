@@ -1,4 +1,4 @@
-/** The index's memory, and the steps of its work, each of which stands for about 0.2 ms. */
+/** The index's memory, and the steps of its work, each of which takes about 0.2 ms. */
 import test from 'ava';
 import { NO_STATISTICS, sumStatistics } from '../../../../../server/search/evaluation/statistics.js';
 import { DocumentIndex } from '../../../../../server/search/index/document-index.js';
