@@ -36,7 +36,7 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
   [
     'search',
     'search',
-    'A subset of RediSearch, with exact results across the cluster. Only in database 0, and not in transactions or scripts',
+    '[A subset of RediSearch](search.md), with exact results across the cluster. Only in database 0, and not in transactions or scripts',
   ],
   [
     'pubsub',

@@ -11,11 +11,11 @@ import { binary, OK, type Reply } from '../../commands/reply.js';
 import { KEYS_PER_BATCH } from '../../net/connection/limits.js';
 import { ArgumentCursor } from '../definition/argument-cursor.js';
 import type { RegisteredIndex } from '../registry/index-registry.js';
-import { SearchError } from '../search-error.js';
+import { IndexChanged, SearchError } from '../search-error.js';
 import { described } from './described.js';
 import { checkAccess, findIndex, respondAfter, succeeded, UNKNOWN_INDEX } from './index-access.js';
 
-const REPLACED: Failure = { code: 'Refused', reason: 'another client has dropped the index or swapped its database' };
+const ERROR_CODE = /^[A-Z]+ /;
 
 async function drop(call: Call): Promise<Reply> {
   const { server, args } = call;
@@ -25,36 +25,34 @@ async function drop(call: Call): Promise<Reply> {
   if (args.length === 3 && !deletes && args[2].length > 0) fail('Unknown argument');
   const index = (await findIndex(call)) ?? fail(UNKNOWN_INDEX);
   checkAccess(call, index.definition, deletes ? 'write' : 'read');
-  const { registry } = server.search;
-  const { name } = index.definition;
   const outcome = new CombinedOutcome();
   if (deletes) await deleteDocuments(call, index, outcome);
-  if (outcome.failure === undefined) outcome.add(isCurrent(call, index) ? await registry.drop(name) : REPLACED);
+  if (outcome.failure === undefined) outcome.add(await server.search.registry.drop(index.definition.name));
   succeeded<undefined>(outcome.failure);
   return OK;
 }
 
-/** After a `SWAPDB`, the index lists the keys of another database than `index.db`. */
-function isCurrent({ server }: Call, { definition, id }: RegisteredIndex): boolean {
-  return server.search.registry.get(definition.name)?.id === id;
-}
-
 /** Stops at the first failure. Like other writes, it continues without its client. */
 async function deleteDocuments(call: Call, index: RegisteredIndex, outcome: CombinedOutcome): Promise<void> {
+  const { search, timers } = call.server;
+  // After a `SWAPDB` or a flush, the listed keys are no longer the documents of the index.
+  const isCurrent = (): boolean => search.registry.get(index.definition.name)?.id === index.id;
   let hasDeleted = false;
-  const failure = await call.server.search.coordinator.keys(index, { isCancelled: () => false }, async (keys) => {
-    for (let at = 0; at < keys.length && outcome.failure === undefined; at += KEYS_PER_BATCH) {
-      if (!isCurrent(call, index)) return false;
+  const listed = await search.coordinator.keys(index, { isCancelled: () => false }, async (keys) => {
+    for (let at = 0; at < keys.length; at += KEYS_PER_BATCH) {
+      if (outcome.failure !== undefined || !isCurrent()) return false;
       const deletions = keys.slice(at, at + KEYS_PER_BATCH).map((key) => deleteKey(call, index, key));
       hasDeleted = true;
       for (const result of await Promise.all(deletions)) outcome.add(result);
-      await endOfTick(call.server.timers);
+      await endOfTick(timers);
     }
-    return outcome.failure === undefined;
+    return true;
   });
-  if (failure instanceof SearchError)
-    throw hasDeleted ? new SearchError(`${failure.message}; some documents were deleted`) : failure;
-  if (failure !== undefined) outcome.add(failure);
+  const failure = listed ?? (isCurrent() ? undefined : new IndexChanged());
+  if (failure === undefined) return;
+  if (!(failure instanceof SearchError)) outcome.add(failure);
+  else if (hasDeleted) outcome.add({ code: 'OutcomeUnknown', reason: failure.message.replace(ERROR_CODE, '') });
+  else throw failure;
 }
 
 function deleteKey({ job: { keys } }: Call, { db }: RegisteredIndex, key: string): Promise<Failure | undefined> {

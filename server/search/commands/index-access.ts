@@ -71,8 +71,8 @@ export async function readIndex<T>(
 /** Fails unless the user may read, or also write, every key that the index can contain. */
 export function checkAccess(call: Call, { prefixes }: IndexDefinition, access: 'read' | 'write'): void {
   const { server, connection, job, args, slot } = call;
-  if (job.user.isUnrestricted || slot.command === undefined) return;
-  const prefix = deniedPrefix(job.user, slot.command, args, prefixes, access);
+  if (job.user.isUnrestricted) return;
+  const prefix = slot.command === undefined ? '' : deniedPrefix(job.user, slot.command, args, prefixes, access);
   if (prefix === undefined) return;
   server.access.recordKeyDenial(connection, job.user, `${prefix}*`);
   fail(`NOPERM User ${job.user.name} has no permissions to ${access} all keys of the index`, 'latin1');

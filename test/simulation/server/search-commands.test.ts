@@ -98,17 +98,23 @@ test.serial('a DD that fails says that it may have deleted keys, keeps the index
   });
 });
 
-test.serial('a DD that meets a SWAPDB fails, and deletes no key that was not its document', async (t) => {
+test.serial('a DD that meets a SWAPDB stops, and does not claim that nothing was written', async (t) => {
   await onHealthyCluster(4, 1, async (stage) => {
     const [client, other] = [connect(stage), connect(stage)];
-    await client.call([CREATE, ['SET', 'd:0', 'text'], ['SELECT', '1'], ...documents(1), ['SELECT', '0']]);
+    await client.call([CREATE, ...documents(40), ['SELECT', '1'], ...documents(40), ['SELECT', '0']]);
     const { keys } = Coordinator.prototype;
-    stubMethod(t, Coordinator.prototype, 'keys', async function (this: Coordinator, ...args) {
-      await other.call([['SWAPDB', '0', '1']]);
-      return keys.apply(this, args);
+    stubMethod(t, Coordinator.prototype, 'keys', function (this: Coordinator, index, caller, onKeys) {
+      let isSwapped = false;
+      return keys.call(this, index, caller, async (batch) => {
+        if (batch.length === 0 || isSwapped) return onKeys(batch);
+        await onKeys(batch.slice(0, 1));
+        await other.call([['SWAPDB', '0', '1']]);
+        isSwapped = true;
+        return onKeys(batch.slice(1));
+      });
     });
-    t.regex(await client.call([['FT.DROPINDEX', 'i', 'DD']]), /^-ERR another client .* nothing was written/);
-    t.regex(await client.call([['DBSIZE'], ['SELECT', '1'], ['DBSIZE']]), /^:1\r\n\+OK\r\n:1\r\n/);
+    t.regex(await client.call([['FT.DROPINDEX', 'i', 'DD']]), /^-INDOUBT the index or its database has changed/);
+    t.regex(await client.call([['DBSIZE'], ['SELECT', '1'], ['DBSIZE']]), /^:40\r\n\+OK\r\n:39\r\n/);
   });
 });
 
