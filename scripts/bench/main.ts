@@ -6,6 +6,7 @@ const SUBCOMMANDS: readonly (readonly [name: string, subject: string, load: () =
   ['apps', 'unmodified libraries, with checked results', () => import('./apps/main.js')],
   ['collections', 'the cost of requests on small collections', () => import('./collections/main.js')],
   ['sketches', 'Bloom filters and count-min sketches, beside SADD', () => import('./sketches.js')],
+  ['search', 'indexing and queries, beside a full scan', () => import('./search/main.js')],
   ['load', 'latency at a fixed rate, also during failures', () => import('./load/main.js')],
   ['growth', 'more keys, larger values, more connections', () => import('./growth/main.js')],
   ['scale', 'the capacity of more nodes, beside Valkey Cluster', () => import('./scale/main.js')],

@@ -3,11 +3,12 @@
  */
 
 import { type Chart, lineChart } from '../harness/chart.js';
+import { SeededRandom } from '../harness/seeded-random.js';
 import { textTable } from '../harness/text-table.js';
 import { quorumText, startCluster } from './cluster.js';
 import { Clients, LatencyStats, msText, runLoad, type ScheduledRequest, SHOWN_HEADER, warmUp } from './open-loop.js';
 import type { Plan } from './plan.js';
-import { KEYS, keyAt, SeededRandom, writeOf } from './requests.js';
+import { KEYS, keyAt, writeOf } from './requests.js';
 import type { Result } from './result.js';
 
 const NODES = 3;

@@ -7,11 +7,12 @@ import { barChart, type Chart } from '../harness/chart.js';
 import type { NodeProcess } from '../harness/processes/node-process.js';
 import { infoField } from '../harness/processes/send-command.js';
 import { pause } from '../harness/processes/wait.js';
+import { SeededRandom } from '../harness/seeded-random.js';
 import { textTable } from '../harness/text-table.js';
 import { quorumText, startCluster } from './cluster.js';
 import { Clients, LatencyStats, runLoad, type ScheduledRequest, SHOWN_HEADER, warmUp } from './open-loop.js';
 import type { Plan } from './plan.js';
-import { KEYS, keyAt, readOf, SeededRandom, writeOf } from './requests.js';
+import { KEYS, keyAt, readOf, writeOf } from './requests.js';
 import type { Result } from './result.js';
 
 const NODES = 5;

@@ -9,8 +9,8 @@ import { RequestPipe, requestOf } from '../harness/load/request-pipe.js';
 import { ownersOf } from '../harness/processes/key-owners.js';
 import type { Cluster } from '../harness/processes/launcher.js';
 import { pause, waitUntil } from '../harness/processes/wait.js';
+import { SeededRandom } from '../harness/seeded-random.js';
 import { startCluster } from './cluster.js';
-import { SeededRandom } from './requests.js';
 import type { ServiceTimes } from './service-times.js';
 
 const NODES = 5;

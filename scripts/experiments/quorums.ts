@@ -2,11 +2,12 @@
 import { Redis } from 'ioredis';
 import { barChart, type Chart } from '../harness/chart.js';
 import { pause } from '../harness/processes/wait.js';
+import { SeededRandom } from '../harness/seeded-random.js';
 import { textTable } from '../harness/text-table.js';
 import { type Quorum, quorumText, startCluster } from './cluster.js';
 import { Clients, LatencyStats, msText, runLoad, type ScheduledRequest, warmUp } from './open-loop.js';
 import type { Plan } from './plan.js';
-import { KEYS, keyAt, readOf, SeededRandom, writeOf } from './requests.js';
+import { KEYS, keyAt, readOf, writeOf } from './requests.js';
 import type { Result } from './result.js';
 
 const NODES = 5;

@@ -5,11 +5,12 @@
 import slotOfKey from 'cluster-key-slot';
 import { barChart, type Chart } from '../harness/chart.js';
 import { sendCommand } from '../harness/processes/send-command.js';
+import { SeededRandom } from '../harness/seeded-random.js';
 import { textTable } from '../harness/text-table.js';
 import { quorumText, startCluster } from './cluster.js';
 import { Clients, LatencyStats, msText, runLoad, warmUp } from './open-loop.js';
 import type { Plan } from './plan.js';
-import { KEYS, keyAt, readOf, SeededRandom, writeOf } from './requests.js';
+import { KEYS, keyAt, readOf, writeOf } from './requests.js';
 import type { Result } from './result.js';
 
 /** Greater than N, so that a randomly chosen node is often not a replica of the key. */

@@ -4,11 +4,11 @@
 import { Redis } from 'ioredis';
 import { barChart, type Chart } from '../harness/chart.js';
 import { pause } from '../harness/processes/wait.js';
+import { SeededRandom } from '../harness/seeded-random.js';
 import { textTable } from '../harness/text-table.js';
 import { addItem, readCart } from './cart.js';
 import { quorumText, startCluster } from './cluster.js';
 import type { Plan } from './plan.js';
-import { SeededRandom } from './requests.js';
 import type { Result } from './result.js';
 
 const NODES = 3;

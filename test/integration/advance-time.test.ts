@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import { SeededRandom } from '../../scripts/experiments/requests.js';
+import { SeededRandom } from '../../scripts/harness/seeded-random.js';
 import { NODE_PROGRAM } from '../../scripts/harness/processes/node-start.js';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { PEER_PORT_OFFSET } from '../../cluster/membership/parse-peer.js';
-import { SeededRandom } from '../../scripts/experiments/requests.js';
+import { SeededRandom } from '../../scripts/harness/seeded-random.js';
 import { freePorts } from '../../scripts/harness/processes/ports.js';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';

@@ -1,9 +1,9 @@
 import test from 'ava';
 import { mergedItems } from '../../../../scripts/experiments/cart.js';
 import { EXPERIMENTS, FLAGS, namesOf } from '../../../../scripts/experiments/plan.js';
-import { SeededRandom } from '../../../../scripts/experiments/requests.js';
 import { shares } from '../../../../scripts/experiments/versions.js';
 import { readFlags } from '../../../../scripts/harness/flags.js';
+import { SeededRandom } from '../../../../scripts/harness/seeded-random.js';
 
 function plan(...words: string[]) {
   const values = readFlags(FLAGS, words);
