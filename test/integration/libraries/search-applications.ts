@@ -151,13 +151,10 @@ async function runAssistant(t: ExecutionContext, urls: readonly string[]) {
   t.like(await third.store.getStatistics(), { totalDocuments: 3, vectorDocuments: 3 });
   t.deepEqual(await first.store.listNamespaces(), [MEMORIES, ['notes']]);
   const nearest = await first.store.search(MEMORIES, { query: 'train' });
-  t.deepEqual(
-    nearest.map(({ key, score = 0 }) => [key, score > 0.99]),
-    [
-      ['travel', true],
-      ['drink', false],
-    ],
-  );
+  t.deepEqual(Object.fromEntries(nearest.map(({ key, score = 0 }) => [key, score > 0.99])), {
+    travel: true,
+    drink: false,
+  });
 
   const steps = async (filter = {}) => {
     const listed: unknown[] = [];

@@ -17,6 +17,14 @@ for (const { name, keyPatterns, run } of SEARCH_APPLICATIONS) {
     );
   });
 
+  test.serial(`${name}: an application searches right after a node has crashed`, async (t) => {
+    await cluster.node(2).kill();
+    await run(
+      t,
+      [0, 1, 0].map((index) => `redis://127.0.0.1:${cluster.node(index).port}`),
+    );
+  });
+
   test.serial(`${name}: an application searches a server from start()`, async (t) => {
     const { url, stop } = await start();
     t.teardown(stop);
