@@ -1,6 +1,7 @@
 /** Handling of options that exist only in Redis and Valkey. */
 import { allNames } from './option-aliases.js';
 import { bytes, type OptionType, type Parsed } from './option-types.js';
+import { OPTION_ROWS } from './options.js';
 import { type Effect, IMMUTABLE, OPTION_GROUPS, SECRET } from './redis-option-groups.js';
 import { REDIS_VALUES } from './redis-values.js';
 
@@ -62,7 +63,8 @@ export const REDIS_NAMES: readonly string[] = REDIS_OPTIONS.flatMap(({ name }) =
 
 /** Looks up a Redis-only option by its lower-case canonical name. */
 export function redisOption(name: string): RedisOption | undefined {
-  return OPTION_OF_NAME.get(name) ?? (MODULE_OPTION_NAME.test(name) ? { name, ...MODULE_OPTION } : undefined);
+  const isOfModule = MODULE_OPTION_NAME.test(name) && !OPTION_ROWS.some((row) => row.name === name);
+  return OPTION_OF_NAME.get(name) ?? (isOfModule ? { name, ...MODULE_OPTION } : undefined);
 }
 
 /** Whether the value already matches Cartwheel's behaviour. */

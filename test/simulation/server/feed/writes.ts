@@ -4,7 +4,7 @@ import type { Command } from '../client.js';
 
 export const TAGS = ['red', 'green', 'blue'];
 /** The indexes cover `d:`, and `s:` is strict in some runs. */
-export const PREFIXES = ['d:', 'd:{tag}', 'd:one:', 's:', 'other:'];
+const PREFIXES = ['d:', 'd:{tag}', 'd:one:', 's:', 'other:'];
 export const KEYS = PREFIXES.flatMap((prefix) => [0, 1, 2].map((number) => prefix + number));
 /** A TTL is either shorter than this, or outlasts the run. */
 export const SHORT_TTL_MS_MAX = 1500;

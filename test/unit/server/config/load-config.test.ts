@@ -153,6 +153,11 @@ test('module options are accepted and reported as ignored', (t) => {
   );
 });
 
+test('the options of search are not taken for those of a module', (t) => {
+  const config = load({ argv: ['--search-maxmemory', '1mb', '--search-timeout-ms', '50'] });
+  t.deepEqual([config.searchMaxmemory, config.searchTimeoutMs, config.foreign], [MB, 50, {}]);
+});
+
 test("maxmemory-policy accepts Redis's eviction policies", (t) => {
   const policyOf = (value: string) =>
     load({ argv: ['c.conf'], files: { 'c.conf': `maxmemory-policy ${value}` } }).maxmemoryPolicy;
