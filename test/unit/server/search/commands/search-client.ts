@@ -6,7 +6,7 @@ import { LiveServer, type RawClient } from '../../commands/live-server.js';
 /** Sends a pipeline. The result has no lengths of bulk strings, and spaces in place of line ends. */
 export type Ask = (...lines: string[]) => Promise<string>;
 
-export function askerOf(client: RawClient): Ask {
+function askerOf(client: RawClient): Ask {
   return async (...lines) =>
     (await client.ask(lines.join('\r\n')))
       .replace(/\$\d+\r\n/g, '')
