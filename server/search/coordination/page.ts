@@ -118,7 +118,7 @@ export class PageSearch {
     return parts.length === 1 ? parts[0] : attempt.task.run(mergeHits(request, parts, count));
   }
 
-  /** Returns undefined if so many of `evaluated` have changed that the rest cannot fill the page. */
+  /** Returns undefined if too few of `evaluated` are unchanged to fill the page. */
   async #readPage(evaluated: Hits, wanted: number): Promise<SearchResult | undefined> {
     const { task } = this.attempt;
     const isComplete = evaluated.best.length === evaluated.total;
@@ -135,7 +135,7 @@ export class PageSearch {
     return undefined;
   }
 
-  /** The page as it stands, and the hits to read if it has any that are not confirmed. */
+  /** The current page, and the hits to read if it has any that are not confirmed. */
   *#select(theirs: Hits, confirmed: ReadonlySet<string>): Work<{ total: number; hits: readonly Hit[]; unread: Hit[] }> {
     const { request } = this;
     const parts = [theirs, this.#ownHits];
