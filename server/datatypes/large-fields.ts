@@ -36,8 +36,9 @@ export function fieldsCommand(args: readonly Buffer[], bytes: Buffer): KeyComman
   const need: Need = names === undefined ? { kind: 'any' } : { kind: 'names', names, isLookup: false };
   const run = (live: LiveValue | undefined, { isManyRows }: KeyContext): Buffer => {
     const hash = live?.value;
+    // The leader drops a header without fields, although a plain read may still find it.
+    if (hash instanceof Keyed && hash.size === 0) return refusal('missing');
     if (!isManyRows || !(hash instanceof Keyed)) return refusal('not large');
-    if (hash.size === 0) return refusal('missing');
     if (names === undefined && !(hash.size <= Number(limit))) return refusal('too many');
     const elements = names?.flatMap((name) => hash.byName.get(name) ?? []) ?? [...hash.each()];
     const clock = new Map(elements.map(({ dot }) => [dot.actor, dot.counter]));

@@ -24,6 +24,8 @@ test.serial('searches agree with the pure evaluator in further runs', (t) =>
   runSeeds(t, byMode(7, SEED), byMode(30, 400)),
 );
 
+test.serial('a large hash that two sites have left without fields fails no search', (t) => runSeeds(t, 301, 1));
+
 test.serial('a seed determines a run of searches', async (t) => {
   t.is((await simulateSearch({ seed: 2 })).traceHash, (await simulateSearch({ seed: 2 })).traceHash);
 });
