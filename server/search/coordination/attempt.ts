@@ -33,6 +33,8 @@ export interface AttemptOwner {
   /** Multiplies the times after which a node is late. */
   readonly patience: number;
   hasSurveyed: boolean;
+  /** The attempts that have only repaired differences. Each doubles their limit, since reads do not repair all. */
+  repairs: number;
   noteDeclined(target: Target, declined: Declined): void;
   /** Returns whether the next attempt can do without the node. */
   noteLate(target: Target): boolean;

@@ -7,7 +7,7 @@ import { type Document, documentOf, IndexingFailure } from '../documents/documen
 import { type ReadDocument, readDocument } from '../feed/read-document.js';
 import type { Work } from '../work.js';
 import type { Attempt } from './attempt.js';
-import { RESTART, Setback } from './interruption.js';
+import { Setback } from './interruption.js';
 import { ITEM_BYTES, READ_BATCH } from './limits.js';
 import type { Verified } from './verification.js';
 
@@ -44,7 +44,8 @@ export class DocumentReads {
     if (plan.hasFallbacks) throw new Setback({ code: 'Unavailable', reason: 'too few primaries have the documents' });
     parts.paths['differences repaired first']++;
     await this.#readEach(differing, () => undefined);
-    throw RESTART;
+    this.attempt.owner.repairs++;
+    throw new Setback();
   }
 
   /** Parses keys that have been read. */

@@ -35,6 +35,7 @@ const CANCELLED: Failure = { code: 'Overloaded', reason: 'the search was cancell
 export class Operation implements AttemptOwner {
   patience = 1;
   hasSurveyed = false;
+  repairs = 0;
   readonly #experience: Experience = { declined: new Map(), late: new Set() };
   /** Why nodes cannot answer, even after a pause. */
   readonly #errors = new Map<NodeId, string>();

@@ -49,8 +49,9 @@ class Verification {
   }
 
   get #isFull(): boolean {
-    const { differingKeysMax } = this.attempt.parts.thresholds;
-    return this.#differing.size > differingKeysMax || this.#differingBytes > EXCLUDED_BYTES_MAX;
+    const { owner, parts } = this.attempt;
+    const keysMax = parts.thresholds.differingKeysMax * 2 ** owner.repairs;
+    return this.#differing.size > keysMax || this.#differingBytes > EXCLUDED_BYTES_MAX;
   }
 
   #addKeys(keys: readonly string[]): void {

@@ -26,6 +26,8 @@ test.serial('searches agree with the pure evaluator in further runs', (t) =>
 
 test.serial('a large hash that two sites have left without fields fails no search', (t) => runSeeds(t, 301, 1));
 
+test.serial('a search ends although reads do not repair its differing keys', (t) => runSeeds(t, 479, 1));
+
 test.serial('a seed determines a run of searches', async (t) => {
   t.is((await simulateSearch({ seed: 2 })).traceHash, (await simulateSearch({ seed: 2 })).traceHash);
 });
