@@ -45,8 +45,12 @@ export class ArgumentCursor {
 
   /** The next argument in upper case, without advancing. Empty at the end. */
   get keyword(): string {
-    if (this.left === 0) return '';
-    return this.args[this.#at]
+    return this.keywordAt(0);
+  }
+
+  keywordAt(ahead: number): string {
+    if (this.left <= ahead) return '';
+    return this.args[this.#at + ahead]
       .toString('latin1', 0, KEYWORD_BYTES_MAX)
       .replace(/[a-z]+/g, (letters) => letters.toUpperCase());
   }

@@ -9,6 +9,7 @@ import type { Field, Metric, VectorField } from './definition.js';
 const METRICS: readonly Metric[] = ['COSINE', 'L2', 'IP'];
 const TYPES = ['TAG', 'TEXT', 'NUMERIC', 'GEO', 'VECTOR'];
 const UNSUPPORTED_OPTIONS = ['PHONETIC', 'INDEXEMPTY', 'INDEXMISSING'];
+const OPTIONS_WITH_VALUE = ['WEIGHT', 'SEPARATOR', 'PHONETIC'];
 /** They tune an approximate index, so they change nothing here. */
 const TUNING = ['INITIAL_CAP', 'BLOCK_SIZE', 'EF_RUNTIME', 'EPSILON'];
 const VECTOR_ARGUMENTS_MAX = 64;
@@ -54,11 +55,12 @@ const FLAGS: Readonly<Record<string, readonly string[]>> = {
   VECTOR: [],
 };
 
-/** Any other word begins the next field. */
+/** Any other word begins the next field. So does the name of an option before a type, as in `weight NUMERIC`. */
 function parseOptions(cursor: ArgumentCursor, type: string): Options {
   const options: Options = { flags: new Set(), weight: 1 };
   for (;;) {
     const { keyword } = cursor;
+    if (OPTIONS_WITH_VALUE.includes(keyword) && ['AS', ...TYPES].includes(cursor.keywordAt(1))) return options;
     if (UNSUPPORTED_OPTIONS.includes(keyword)) throw unsupported(keyword);
     if (FLAGS[type].includes(keyword)) {
       options.flags.add(cursor.word(keyword));

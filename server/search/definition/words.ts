@@ -14,5 +14,6 @@ export function foldCase(text: string): string {
   if (!/[\x80-\xff]/.test(text)) return text.toLowerCase();
   const bytes = Buffer.from(text, 'latin1');
   if (!isUtf8(bytes)) return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
-  return Buffer.from(bytes.toString().toLowerCase()).toString('latin1');
+  // JavaScript has another sigma for the end of a word, so a prefix would not match the words that continue it.
+  return Buffer.from(bytes.toString().replaceAll('Σ', 'σ').toLowerCase()).toString('latin1');
 }

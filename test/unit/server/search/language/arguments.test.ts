@@ -25,6 +25,14 @@ test('a definition has the defaults of its type, and accepts options that change
   t.true(json.stopWords.has('the'));
 });
 
+test('a field may have the name of an option', (t) => {
+  const { fields } = define('i SCHEMA a TEXT SORTABLE weight NUMERIC b TAG separator AS s TAG phonetic TEXT WEIGHT 2');
+  t.deepEqual(
+    fields.map(({ name, type }) => `${name} ${type}`),
+    ['a TEXT', 'weight NUMERIC', 'b TAG', 's TAG', 'phonetic TEXT'],
+  );
+});
+
 test('an invalid definition is refused with its reason', (t) => {
   const errors: Readonly<Record<string, RegExp>> = {
     i: /^No schema found/,

@@ -51,6 +51,8 @@ const TABLES: Readonly<Record<string, readonly Row[]>> = {
     ['(@f:(a)) (@t:{k})', '@t:{k}'],
     ['@f:(007 1e5 4e10x a_b)', '(@f:007) (@f:1e5) (@f:4e10x) (@f:a_b)'],
     ['x,y.z foo\\-bar CAF\xc3\x89', 'x y z foo\\-bar caf\xc3\xa9'],
+    // A capital sigma has one lower case, also at the end of a prefix.
+    ['\xce\x91\xce\xa3*', '\xce\xb1\xcf\x83*'],
     ['-info', '-(info)'],
     ["@f:'x the y'", '(@f:x) (@f:y)', '(@f:"x y")'],
     ['"x y the z"', '"x y z"'],
