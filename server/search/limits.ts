@@ -88,6 +88,14 @@ export const SEARCH_MEMORY_BYTES_MAX = 256 * 2 ** 20;
 export const INDEX_CHANGES_MAX = 4;
 /** Searches that are running or queued on their coordinator. */
 export const QUEUED_SEARCHES_MAX = 16_384;
-/** A reply pauses after this many bytes. A shorter value counts as the minimum, for the work of finding it. */
-export const REPLY_BYTES_PER_TICK = 256 * 1024;
+/** The searches of one connection that run at once. Further ones wait, so that other clients do not queue behind them. */
+export const CONNECTION_SEARCHES_MAX = 32;
+/** The total length of the queries that a node keeps parsed, which takes up to 100 times as much. Further ones wait. */
+export const PARSED_QUERY_BYTES_MAX = 2 * 1024 * 1024;
+/** A longer query is parsed in the scheduler's slices. */
+export const SHORT_QUERY_BYTES_MAX = 1024;
+/** One step writes this much of a reply. A shorter value counts as the minimum, for the work of finding it. */
+export const REPLY_STEP_BYTES = 64 * 1024;
 export const REPLY_VALUE_BYTES_MIN = 128;
+/** A step that evaluates paths also ends by the clock, because their cost cannot be estimated. */
+export const TIMED_STEP_US = 500;

@@ -1,5 +1,6 @@
 /** Assembles the parts of search on one node. */
 
+import { Semaphore } from '../../cluster/background/semaphore.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { Log } from '../../cluster/ports/log.js';
 import type { Random } from '../../cluster/ports/random.js';
@@ -10,6 +11,7 @@ import { Coordinator } from './coordination/coordinator.js';
 import { parseDefinition } from './definition/parse-definition.js';
 import { LocalIndexes } from './feed/local-indexes.js';
 import { WorkScheduler } from './feed/work-scheduler.js';
+import { PARSED_QUERY_BYTES_MAX } from './limits.js';
 import { IndexRegistry } from './registry/index-registry.js';
 
 interface SearchParts {
@@ -24,18 +26,20 @@ export class Search {
   readonly registry: IndexRegistry;
   readonly indexes: LocalIndexes;
   readonly coordinator: Coordinator;
-  readonly #scheduler: WorkScheduler;
+  readonly scheduler: WorkScheduler;
+  /** Counts the bytes of the queries that this node keeps parsed for its clients. */
+  readonly parsedQueries = new Semaphore(PARSED_QUERY_BYTES_MAX);
 
   constructor({ node, log, timers, random, settings }: SearchParts) {
     this.registry = new IndexRegistry(node, parseDefinition, log);
-    this.#scheduler = new WorkScheduler(node.clock, timers);
+    this.scheduler = new WorkScheduler(node.clock, timers);
     this.indexes = new LocalIndexes({
       node,
       log,
       timers,
       random,
       registry: this.registry,
-      scheduler: this.#scheduler,
+      scheduler: this.scheduler,
       bytesMax: () => searchBytesMax(settings.config.searchMaxmemory),
       heapBytesMax: searchHeapBytesMax(),
     });
@@ -45,7 +49,7 @@ export class Search {
       random,
       registry: this.registry,
       indexes: this.indexes,
-      scheduler: this.#scheduler,
+      scheduler: this.scheduler,
       timeoutMs: () => settings.config.searchTimeoutMs,
     });
     settings.onChange(() => this.indexes.limitChanged());
@@ -54,6 +58,6 @@ export class Search {
   close(): void {
     this.coordinator.close();
     this.indexes.close();
-    this.#scheduler.close();
+    this.scheduler.close();
   }
 }

@@ -18,10 +18,12 @@ export interface Selector {
 export interface Content {
   /** Every match, in the document's order. */
   select(selector: Selector): readonly Selected[];
-  /** The value for `RETURN`. Undefined if nothing matches. */
-  text(selector: Selector): Buffer | undefined;
+  /** The value for `RETURN`. Undefined if nothing matches, and an error reply if it needs too much work. */
+  text(selector: Selector): Buffer | string | undefined;
   /** The names and values of a search without `RETURN`. Names are binary strings. */
   whole(): readonly (readonly [string, Buffer])[];
+  /** Frees what the other methods have parsed, which can be many times as large as the value. They still work. */
+  release?(): void;
 }
 
 export interface Searchable {

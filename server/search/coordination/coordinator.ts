@@ -40,6 +40,11 @@ export interface Caller {
   isCancelled(): boolean;
 }
 
+export interface SizedResult extends SearchResult {
+  /** The memory that the search had reserved for it. */
+  readonly bytes: number;
+}
+
 /** No method rejects. A `SearchError` is a limit that was reached, or `IndexChanged`. */
 type Outcome<T> = Promise<T | Failure | SearchError>;
 
@@ -49,6 +54,7 @@ export class Coordinator {
   readonly counters = newSearchCounters();
   readonly paths = newSearchPaths();
   readonly thresholds: SearchThresholds = { ...SEARCH_THRESHOLDS };
+  readonly memory = new MemoryBudget();
   readonly #parts: OperationParts;
   readonly #responder: Responder;
   readonly #operations = new Set<Operation>();
@@ -56,8 +62,7 @@ export class Coordinator {
   #isClosed = false;
 
   constructor({ node, registry, indexes, scheduler, timers, random, timeoutMs }: CoordinatorParts) {
-    const { counters, paths, thresholds } = this;
-    const memory = new MemoryBudget();
+    const { counters, paths, thresholds, memory } = this;
     const newTask = (isCancelled?: () => boolean): Task => new Task(scheduler, memory, isCancelled);
     const steps = new LocalSteps(node, indexes, new Ownership(node, indexes.shards, random));
     const [planner, slots] = [new Planner(node, indexes.shards), new Semaphore(ACTIVE_SEARCHES_MAX)];
@@ -72,9 +77,12 @@ export class Coordinator {
   }
 
   /** Sees every write that was acknowledged before the call. A row has content only if the request returns some. */
-  async search(index: RegisteredIndex, request: SearchRequest, caller: Caller): Outcome<SearchResult> {
+  async search(index: RegisteredIndex, request: SearchRequest, caller: Caller): Outcome<SizedResult> {
     this.counters.searches++;
-    const result = await this.#run(index, request, caller, (attempt) => new PageSearch(attempt, request).run());
+    const result = await this.#run(index, request, caller, async (attempt) => ({
+      ...(await new PageSearch(attempt, request).run()),
+      bytes: this.memory.heldBy(attempt.task),
+    }));
     if (result instanceof SearchError || 'code' in result) this.counters.failures++;
     return result;
   }

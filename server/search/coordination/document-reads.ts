@@ -58,6 +58,7 @@ export class DocumentReads {
       if (stored === undefined) continue;
       task.reserve(stored.bytes);
       const parsed = documentOf(index.definition, stored);
+      stored.content.release?.();
       if (parsed instanceof IndexingFailure) failures++;
       else documents.push(parsed);
       yield;

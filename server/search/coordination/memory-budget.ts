@@ -4,7 +4,7 @@ import { Setback } from './interruption.js';
 
 /**
  * Bounds the memory of a node's searches. The oldest holder may exceed the shared limit, so that one of them always
- * finishes. Together they therefore hold at most twice the limit.
+ * finishes. Together they hold at most twice the limit.
  */
 export class MemoryBudget {
   /** In the order of their first reservation. */
@@ -22,9 +22,21 @@ export class MemoryBudget {
     const own = this.heldBy(holder) + bytes;
     if (own > this.bytesMax)
       throw new SearchError(`ERR the search needs more than ${this.bytesMax} bytes of memory: lower its LIMIT`);
-    if (this.#total + bytes > this.bytesMax && this.#held.keys().next().value !== holder) throw new Setback();
+    const total = this.#total + bytes;
+    if (total > this.bytesMax && (total > 2 * this.bytesMax || this.#held.keys().next().value !== holder))
+      throw new Setback();
     this.#held.set(holder, own);
     this.#total += bytes;
+  }
+
+  /** Counts the result of a search that has just ended, until `work` has written it. That must wait for no search. */
+  async keep(bytes: number, work: () => Promise<void>): Promise<void> {
+    this.#total += bytes;
+    try {
+      await work();
+    } finally {
+      this.#total -= bytes;
+    }
   }
 
   /** Releases all but `keptBytes`. */

@@ -8,7 +8,14 @@ import type { Timers } from '../../../cluster/ports/timers.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import type { IndexDefinition } from '../definition/definition.js';
-import { FEED_RETRY_MS, FEED_STEP_BYTES, FETCHED_KEYS_MAX, KEY_READ_BYTES, REMOVALS_PER_STEP } from '../limits.js';
+import {
+  FEED_RETRY_MS,
+  FEED_STEP_BYTES,
+  FETCHED_KEYS_MAX,
+  KEY_READ_BYTES,
+  REMOVALS_PER_STEP,
+  TIMED_STEP_US,
+} from '../limits.js';
 import { SearchError } from '../search-error.js';
 import type { Work } from '../work.js';
 import { IndexedKeys } from './indexed-keys.js';
@@ -90,21 +97,21 @@ export class Indexer {
 
   /** Stops early once `waiting` is full of keys that need a fetch. */
   *#indexAtHand(next: () => LocalRead | undefined, waiting: LocalRead[]): Work<void> {
-    let bytes = 0;
+    const { clock } = this.deps.node;
+    let [bytes, startUs] = [0, clock.monotonicUs()];
     for (let read = next(); read !== undefined; read = next()) {
       const { address } = read;
       const reading = read.attempt();
       const shard = this.deps.shards.of(address);
       const epoch = this.#epochs[address.partition];
-      if (reading === 'unreadable')
-        this.keys.markUnreadable(address.key, shard, this.deps.node.clock.nowMs() + FEED_RETRY_MS, epoch);
+      if (reading === 'unreadable') this.keys.markUnreadable(address.key, shard, clock.nowMs() + FEED_RETRY_MS, epoch);
       else if (reading !== undefined) yield* this.keys.update(address.key, shard, reading, epoch);
       else if (waiting.push(read) === FETCHED_KEYS_MAX) break;
       bytes += KEY_READ_BYTES + read.bytes;
-      if (bytes < FEED_STEP_BYTES) continue;
-      bytes = 0;
+      if (bytes < FEED_STEP_BYTES && clock.monotonicUs() - startUs < TIMED_STEP_US) continue;
       this.memory.checkMemory();
       yield;
+      [bytes, startUs] = [0, clock.monotonicUs()];
     }
     this.memory.checkMemory();
   }

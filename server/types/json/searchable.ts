@@ -2,6 +2,7 @@
 
 import { NO_DOTS, RollbackLog } from '../../../cluster/collections/rollback-log.js';
 import { COST_MS, expectWork } from '../../../cluster/ports/long-work.js';
+import type { Element } from '../../../cluster/versioning/collection.js';
 import { type Content, OBJECT, type Searchable, type Selected, type Selector } from '../searchable.js';
 import { Budget } from './budget.js';
 import { JsonDocument } from './document.js';
@@ -29,39 +30,40 @@ const TOO_MUCH_WORK: readonly Selected[] = [OBJECT];
 const CONTAINER_STARTS = [...Buffer.from('{[')];
 
 class JsonContent implements Content {
-  /** Shared by all paths, so that their number does not multiply the work. */
-  readonly #budget: Budget;
+  /** Shared by the paths of all fields, so that their number does not multiply the work. */
+  #budget: Budget;
   readonly #selected = new Map<Selector, readonly Selected[]>();
   #parsed: unknown;
 
-  constructor(private readonly document: JsonDocument) {
+  constructor(private document: JsonDocument) {
     this.#budget = new Budget(document.writtenBytes);
   }
 
   select(selector: Selector): readonly Selected[] {
-    const selected =
+    const found =
       this.#selected.get(selector) ??
       withinBudget(
         () =>
           this.#plainMatches(selector)?.map((value) => this.#selectedOfPlain(value)) ??
-          this.#matches(selector).map((value) => this.#selectedOf(value)),
-      ) ??
-      TOO_MUCH_WORK;
+          this.#matches(selector, this.#budget).map((value) => this.#selectedOf(value)),
+      );
+    const selected = typeof found === 'string' ? TOO_MUCH_WORK : found;
     this.#selected.set(selector, selected);
     return selected;
   }
 
   /** RediSearch's dialects 1 and 2 return only the first match, with scalars as plain text. */
-  text(selector: Selector): Buffer | undefined {
+  text(selector: Selector): Buffer | string | undefined {
     const root = pathOf(selector).steps.length === 0 ? this.document.text() : undefined;
     if (root !== undefined && CONTAINER_STARTS.includes(root[0])) return root;
     const plain = this.#plainMatches(selector);
     if (plain?.length === 0) return undefined;
     if (typeof plain?.[0] === 'string') return Buffer.from(plain[0]);
+    const budget = new Budget(this.document.writtenBytes);
     return withinBudget(() => {
-      const [first = null] = this.#matches(selector);
+      const [first = null] = this.#matches(selector, budget);
       if (first === null) return undefined;
-      if (isContainer(first)) return printJson(first, undefined, this.#budget);
+      if (isContainer(first)) return printJson(first, undefined, budget);
       return Buffer.from(`${typeof first === 'boolean' ? Number(first) : first}`);
     });
   }
@@ -70,8 +72,15 @@ class JsonContent implements Content {
     return [['$', this.document.text()]];
   }
 
-  #matches(selector: Selector): Json[] {
-    return matchesOf(pathOf(selector).steps, this.document.root?.value ?? null, this.#budget).map(({ value }) => value);
+  release(): void {
+    this.document = documentOf(this.document.each());
+    this.#budget = new Budget(this.document.writtenBytes);
+    this.#selected.clear();
+    this.#parsed = undefined;
+  }
+
+  #matches(selector: Selector, budget: Budget): Json[] {
+    return matchesOf(pathOf(selector).steps, this.document.root?.value ?? null, budget).map(({ value }) => value);
   }
 
   /** A document of several elements needs its tree anyway. */
@@ -107,11 +116,16 @@ function pathOf(selector: Selector): PathSelector {
   return selector;
 }
 
-function withinBudget<T>(work: () => T): T | undefined {
+function documentOf(elements: Iterable<Element>): JsonDocument {
+  return new JsonDocument(elements, new RollbackLog(NO_DOTS));
+}
+
+/** Returns the error reply if the budget is used up. */
+function withinBudget<T>(work: () => T): T | string {
   try {
     return work();
   } catch (error) {
-    if (error instanceof JsonError) return undefined;
+    if (error instanceof JsonError) return error.message;
     throw error;
   }
 }
@@ -128,7 +142,7 @@ export const searchableJson: Searchable = {
     }
   },
   contentOf(elements) {
-    const document = new JsonDocument(elements, new RollbackLog(NO_DOTS));
+    const document = documentOf(elements);
     return document.size === 0 ? undefined : new JsonContent(document);
   },
 };

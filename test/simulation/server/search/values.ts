@@ -47,7 +47,7 @@ export function distinct(states: readonly State[]): State[] {
 /** Knows the paths `$.name` and `$.name[*]`. */
 export function contentOf(value: Exclude<Value, { type: 'string' }>): Content {
   if (value.type === 'hash') {
-    const text: Content['text'] = ({ identifier }) =>
+    const text = ({ identifier }: { identifier: string }): Buffer | undefined =>
       identifier in value.fields ? Buffer.from(value.fields[identifier].text) : undefined;
     return {
       text,

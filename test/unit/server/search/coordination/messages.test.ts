@@ -122,6 +122,16 @@ test('the oldest search may exceed the shared memory, and the others wait', (t) 
   memory.reserve(younger, 15);
 });
 
+test('results count until their replies are written, also against the oldest search', async (t) => {
+  const [memory, oldest] = [new MemoryBudget(100), {}];
+  memory.reserve(oldest, 10);
+  await memory.keep(150, async () => {
+    t.throws(() => memory.reserve({}, 1), { instanceOf: Setback });
+    t.throws(() => memory.reserve(oldest, 50), { instanceOf: Setback });
+  });
+  memory.reserve({}, 90);
+});
+
 test('a damaged response counts as the failure of its node', async (t) => {
   const random = new Prng(SEED);
   for (let left = 2_000; left > 0; left--) {

@@ -34,6 +34,8 @@ test('RETURN gives the first match, with scalars as plain text', (t) => {
     ),
     ['é"', '2', '1800000000000000001', '1', undefined, '["x",[1]]', 'x', undefined, TEXT],
   );
+  content.release?.();
+  t.is(`${content.text(path('$..s'))}`, 'é"');
   t.is(`${content.whole()}`, `$,${TEXT}`);
 });
 
