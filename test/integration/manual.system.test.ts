@@ -1,4 +1,4 @@
-/** Runs the manual's shell examples and the README's session against a three-node cluster. */
+/** Runs the manual's shell examples and sessions against a three-node cluster. */
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import test from 'ava';
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
@@ -60,19 +60,20 @@ test('the shell examples in the manual run successfully', async (t) => {
   }
 });
 
-test("the README's session prints the output that it shows", async (t) => {
-  const cluster = await TestCluster.start();
-  t.teardown(() => cluster.close());
-  const steps = parseSteps(readFileSync('README.md', 'utf8'));
-  t.true(steps.length > 0);
-  const tokens: Record<string, string> = {};
-  for (const step of steps) {
-    const command = step.command
-      .replace(/\b700[1-3]\b/, (shown) => String(cluster.ports[Number(shown) - 7001]))
-      .replace(PLACEHOLDER, (_, name) => tokens[name] ?? t.fail(`<${name}> is undefined`));
-    const pattern = outputPattern(step.expected);
-    const output = await terminalOutput(command);
-    t.regex(output, pattern, command);
-    Object.assign(tokens, pattern.exec(output)?.groups);
-  }
-});
+for (const page of ['README.md', 'server/docs/search.md'])
+  test(`the session in ${page} prints the output that it shows`, async (t) => {
+    const cluster = await TestCluster.start();
+    t.teardown(() => cluster.close());
+    const steps = parseSteps(readFileSync(page, 'utf8'));
+    t.true(steps.length > 0);
+    const tokens: Record<string, string> = {};
+    for (const step of steps) {
+      const command = step.command
+        .replace(/\b700[1-3]\b/, (shown) => String(cluster.ports[Number(shown) - 7001]))
+        .replace(PLACEHOLDER, (_, name) => tokens[name] ?? t.fail(`<${name}> is undefined`));
+      const pattern = outputPattern(step.expected);
+      const output = await terminalOutput(command);
+      t.regex(output, pattern, command);
+      Object.assign(tokens, pattern.exec(output)?.groups);
+    }
+  });
