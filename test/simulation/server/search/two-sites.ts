@@ -25,8 +25,15 @@ export async function linkSecondSite(first: SearchClients, second: SearchClients
   };
   for (const machine of cluster.small.machines) machine.start();
   await stage.until(() => cluster.isHealthy);
-  const link = await sitesOf(second.stage).add({ host: stage.cluster.small.machines[0].host, port: LINK_PORT }, false);
-  assert(typeof link !== 'string', `${link}`);
+  for (;;) {
+    const link = await sitesOf(second.stage).add(
+      { host: stage.cluster.small.machines[0].host, port: LINK_PORT },
+      false,
+    );
+    if (typeof link !== 'string') break;
+    assert.match(link, /try again/);
+    await stage.sleep(REPLICATION_US);
+  }
   await catchUp();
   await stage.until(() =>
     cluster.small.machines.every((at) => cluster.serverOn(at)?.server.search.registry.get(INDEX)),
