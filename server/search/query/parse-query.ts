@@ -7,6 +7,7 @@
  *   a b | c            (a b) | c            (a b) | c
  *   -a b               -(a b)               (-a) b
  *   @f:a b | c         @f:((a b) | c)       ((@f:a) b) | c
+ *   @f:a b* 1          (@f:a) b* 1          @f:(a b* 1)
  * ```
  *
  * An operand is undefined if it consists of stop words. Operators leave it out.
@@ -27,6 +28,7 @@ const ALL: Query = { kind: 'all' };
 const ENDS: ReadonlySet<Token['kind']> = new Set(['end', ')', '|', '=>']);
 /** In dialect 1, a negation extends to the first of these. */
 const ENDS_OF_NEGATION: ReadonlySet<Token['kind']> = new Set([...ENDS, '-', '"', '~']);
+const BOUND_KINDS: ReadonlySet<Token['kind']> = new Set(['number', '%', 'parameter']);
 
 type Operand = Query | undefined;
 
@@ -130,7 +132,7 @@ function parseNegation(reader: QueryReader, scope: Scope): Operand {
   const operand =
     reader.options.dialect === 1
       ? parseIntersection(reader, ENDS_OF_NEGATION, () => parseTightUnion(reader, scope))
-      : parseOperand(reader, scope);
+      : parseBoundOperands(reader, scope);
   return operand === undefined ? undefined : { kind: 'not', operand };
 }
 
@@ -152,7 +154,15 @@ function parseFieldCondition(reader: QueryReader, scope: Scope): Operand {
   }
   const named = new Set(names.map((each) => reader.field(each, 'TEXT')));
   const inner = { ...deeper(scope), fields: scope.fields.filter((field) => named.has(field)), isNamed: true };
-  return dialect === 1 ? parseTightUnion(reader, inner, true) : parseOperand(reader, inner);
+  return dialect === 1 ? parseTightUnion(reader, inner, true) : parseBoundOperands(reader, inner);
+}
+
+/** In dialect 2, a field or a negation also extends over the numbers, patterns, fuzzy words and parameters that follow. */
+function parseBoundOperands(reader: QueryReader, scope: Scope): Operand {
+  const operands = [parseOperand(reader, scope)];
+  while (BOUND_KINDS.has(reader.peek().kind) || reader.peek().match !== 'whole')
+    operands.push(parseOperand(reader, scope));
+  return combine('and', operands);
 }
 
 function deeper({ fields, isNamed, depth }: Scope): Scope {
