@@ -11,6 +11,7 @@ import type { Joinable, OrderedReply } from '../net/connection/delayed-commands.
 import { JOINED_COMMANDS_MAX } from '../net/connection/limits.js';
 import type { Command } from '../protocol/catalog/command-table.js';
 import { ACQUIRE, RELEASE } from '../protocol/catalog/order-class.js';
+import { passesSearches } from '../search/commands/connection-searches.js';
 import type { Call } from './command.js';
 import { ForwardedJob, type Request } from './forwarding/forwarded-job.js';
 import { isPortable, isScript, mayTakeLong } from './forwarding/job-forwarding.js';
@@ -126,7 +127,9 @@ class CommandGroup implements Joinable {
     const { order } = call.connection.requests;
     const classes = admitted.map((each) => each.command.orderClassFor(each.args) ?? ACQUIRE);
     const rank = Math.max(...classes);
-    const waits = order.mayWait(rank);
+    const waits =
+      order.mayWait(rank) &&
+      (order.mayWait(rank, 'search') || !admitted.every((each) => passesSearches(each.call, each.command)));
     if (waits) delay(call, rank, [binaryText(args[1])], () => this.start(), this);
     for (let at = 0; at < admitted.length; at++) order.enter(admitted[at].call.slot, classes[at]);
     if (waits) order.startReady();

@@ -12,6 +12,7 @@ import type { Command } from '../protocol/catalog/command-table.js';
 import { keyPositions } from '../protocol/catalog/described-command.js';
 import { ACQUIRE, type OrderClass, RELEASE } from '../protocol/catalog/order-class.js';
 import { usesOnlyDeclaredKeys } from '../scripting/declared-keys.js';
+import { passesSearches } from '../search/commands/connection-searches.js';
 import type { Call } from './command.js';
 import { isPortable, isScript } from './forwarding/job-forwarding.js';
 import { hasFullOrder } from './full-order.js';
@@ -48,8 +49,10 @@ export function startInOrder(call: Call, command: Command, start: Start): void {
   else start(call, command);
 }
 
-function fenceKindOf({ args }: Call, command: Command): FenceKind | undefined {
+function fenceKindOf(call: Call, command: Command): FenceKind | undefined {
+  const { args } = call;
   if (isScript(command)) return 'script';
+  if (passesSearches(call, command)) return 'search';
   return command.fullName.startsWith('sort') &&
     !isPortable(command, args) &&
     keyPositions(command.row, args)?.length === 1

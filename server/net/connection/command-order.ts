@@ -16,8 +16,11 @@ import { Sequence } from './sequence.js';
 /** A command waits for the classes below its rank. */
 export const AFTER_ALL = RELEASE + 1;
 
-/** A `script` is one that may use any key. A `listing` may read any key, or lists or counts them. */
-export type FenceKind = 'script' | 'listing' | 'subscription' | 'tracking';
+/**
+ * A `script` is one that may use any key. A `listing` may read any key, or lists or counts them. A `search` reads the
+ * keys of an index, and commands that cannot change those count as its kind.
+ */
+export type FenceKind = 'script' | 'listing' | 'search' | 'subscription' | 'tracking';
 
 /** The requests that a barrier holds back. */
 export interface HeldRequests {

@@ -6,7 +6,7 @@
 import type { DescribedCommand } from './described-command.js';
 
 export const ACQUIRE = 0;
-const ORDINARY = 1;
+export const ORDINARY = 1;
 export const RELEASE = 2;
 export type OrderClass = typeof ACQUIRE | typeof ORDINARY | typeof RELEASE;
 

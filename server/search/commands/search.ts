@@ -1,47 +1,52 @@
-/** `FT.SEARCH`. It is a fence on its connection, as `SCAN` is: it sees the earlier writes and none of the later ones. */
+/** `FT.SEARCH`. It sees the earlier writes of its connection, and none of the later ones. */
 
-import { Semaphore } from '../../../cluster/background/semaphore.js';
 import { type Call, type CommandRow, finish, type Handler } from '../../commands/command.js';
 import { CommandError, fail } from '../../commands/command-error.js';
+import { hasFullOrder } from '../../commands/full-order.js';
+import { ACQUIRE, RELEASE } from '../../protocol/catalog/order-class.js';
 import type { SizedResult } from '../coordination/coordinator.js';
 import { CANCELLED } from '../feed/work-scheduler.js';
-import { CONNECTION_SEARCHES_MAX, QUERY_BYTES_MAX, SHORT_QUERY_BYTES_MAX } from '../limits.js';
+import { QUERY_BYTES_MAX, SHORT_QUERY_BYTES_MAX } from '../limits.js';
 import { parseRequest } from '../query/parse-request.js';
 import type { SearchRequest } from '../query/request.js';
 import { excerpt } from '../search-error.js';
 import type { Work } from '../work.js';
+import { Overlap, searchesOf } from './connection-searches.js';
 import { described } from './described.js';
 import { callerOf, commandErrorOf, indexName, readIndex, succeeded } from './index-access.js';
 import { countUse } from './info.js';
 import { respondWithResult } from './search-reply.js';
 
-/** What the searches of one connection share. */
-interface Turns {
-  readonly running: Semaphore;
-  readonly writing: Semaphore;
-}
-
-const TURNS = new WeakMap<Call['connection'], Turns>();
-
 const search: Handler = (call) => {
-  const { server, connection, slot, args } = call;
-  const turns = TURNS.get(connection) ?? { running: new Semaphore(CONNECTION_SEARCHES_MAX), writing: new Semaphore(1) };
-  TURNS.set(connection, turns);
-  const queryBytes = Math.min(args[2].length, QUERY_BYTES_MAX);
-  const run = (): Promise<void> => server.search.parsedQueries.run(queryBytes, () => respondToSearch(call, turns));
-  connection.requests.runAsFence(slot, 'listing', () => void turns.running.run(1, run));
+  const { server, connection, slot } = call;
+  const index = hasFullOrder(call) ? undefined : server.search.registry.get(indexName(call));
+  const overlap = index && new Overlap(index.definition);
+  const begin = (): void => void respondInTurn(call, overlap);
+  if (overlap === undefined) return connection.requests.runAsFence(slot, 'listing', begin);
+  const passesEarlier = connection.replies
+    .unfinished()
+    .every(({ sequence, command, args }) => sequence === undefined || (command && overlap.allows(command, args)));
+  connection.requests.runAsFence(slot, 'search', begin, passesEarlier ? RELEASE : ACQUIRE);
 };
 
-async function respondToSearch(call: Call, { writing }: Turns): Promise<void> {
-  const found = await runSearch(call).catch(commandErrorOf);
-  if (found instanceof CommandError) finish(call, found);
-  else await respondWithResult(call, found.request, found.result, writing);
+async function respondInTurn(call: Call, overlap: Overlap | undefined): Promise<void> {
+  const { running, writing, overlaps } = searchesOf(call.connection);
+  const queryBytes = Math.min(call.args[2].length, QUERY_BYTES_MAX);
+  const respond = async (): Promise<void> => {
+    const found = await runSearch(call, overlap).catch(commandErrorOf);
+    if (found instanceof CommandError) finish(call, found);
+    else await respondWithResult(call, found.request, found.result, writing);
+  };
+  if (overlap !== undefined) overlaps.add(overlap);
+  await running.run(1, () => call.server.search.parsedQueries.run(queryBytes, respond));
+  if (overlap !== undefined) overlaps.delete(overlap);
 }
 
-function runSearch(call: Call): Promise<{ request: SearchRequest; result: SizedResult }> {
+function runSearch(call: Call, overlap: Overlap | undefined): Promise<{ request: SearchRequest; result: SizedResult }> {
   const { coordinator, scheduler } = call.server.search;
   // Libraries match this text, which Redis 8 has changed.
   return readIndex(call, `${excerpt(indexName(call))}: no such index`, async (index) => {
+    overlap?.follow(index.definition);
     const parse = () => parseRequest(index.definition, call.args.slice(2));
     const request = call.args[2].length > SHORT_QUERY_BYTES_MAX ? await scheduler.run(inOneStep(parse)) : parse();
     if (request === CANCELLED) fail('TRYAGAIN the node is stopping');

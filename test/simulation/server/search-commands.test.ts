@@ -15,6 +15,8 @@ const LINES = [
   ...['MULTI;HSET d:# n #;DEL d:#;EXEC', 'EVAL return(redis.call("hincrby",KEYS[1],"n",1)) 1 d:#'],
   ...['EVAL return(redis.call("hincrby","d:#","n",1)) 0', 'FT.SEARCH i @n:[#,inf] LIMIT 0 0', 'FT._LIST'],
   ...[CREATE.join(' '), CREATE.join(' '), 'FT.SEARCH i @n:[0,#] LIMIT 0 0', 'FT.SEARCH i * LIMIT 0 0'],
+  ...['HGET d:# n', 'INCR other:#', 'SET other:# #', 'COPY d:# other:#d REPLACE', 'COPY other:#d d:# REPLACE'],
+  ...['HGET d:1 n;HINCRBY d:1 n 1', 'FT.SEARCH i * LIMIT 0 0;GET other:#'],
 ];
 const DROPS = [
   'FT.DROPINDEX i',
@@ -54,6 +56,55 @@ test.serial('pipelined searches, writes and changes of indexes act as if sent on
       const found = await client.call(steps.flat());
       t.is(found.replace(LAST_REPLY, ''), expected.replace(LAST_REPLY, ''), `seed ${SEED}: ${steps.flat().join(' ')}`);
     }
+  });
+});
+
+test.serial('searches overlap with the reads and the unrelated writes of their connection', async (t) => {
+  await onHealthyCluster(4, 1, async (stage) => {
+    const client = connect(stage);
+    await client.call([CREATE, ...documents(5), ['FT.INFO', 'i'], ...new Array(100).fill(['PING'])]);
+    const elapsedUs = async (lines: string): Promise<number> => {
+      const pipeline = Array.from({ length: 20 }, (_, at) => `FT.SEARCH i *;${lines}`.replaceAll('#', `${at}`));
+      const startUs = stage.nowUs;
+      await client.call(pipeline.flatMap((each) => each.split(';')).map((line) => line.split(' ')));
+      return stage.nowUs - startUs;
+    };
+    const serialUs = await elapsedUs('HSET d:# n 2');
+    for (const lines of ['HGET d:# n', 'SET other:# 1', 'INCR other:#;EXPIRE other:# 9', 'MGET d:# other:#']) {
+      const us = await elapsedUs(lines);
+      t.true(us < serialUs / 4, `${lines}: ${us} of ${serialUs}`);
+    }
+  });
+});
+
+test.serial('a search waits for an acquire, and a release waits for a search', async (t) => {
+  const { search } = Coordinator.prototype;
+  await onHealthyCluster(4, 1, async (stage) => {
+    const [client, other] = [connect(stage), connect(stage)];
+    await client.call([CREATE, ...new Array(100).fill(['PING'])]);
+    const locks: string[] = [];
+    stubMethod(t, Coordinator.prototype, 'search', async function (this: Coordinator, ...args) {
+      const startUs = stage.nowUs;
+      await stage.sleep(100_000);
+      locks.push(`${startUs > sentUs + HOP_US} ${(await other.call([['EXISTS', 'lock']])).slice(0, 2)}`);
+      return search.apply(this, args);
+    });
+    const sentUs = stage.nowUs;
+    await client.call(['SET lock 1 NX', 'FT.SEARCH i *', 'DEL lock'].map((line) => line.split(' ')));
+    t.deepEqual(locks, ['true :1']);
+  });
+});
+
+test.serial('a search fails if its index comes to cover a write that has overlapped with it', async (t) => {
+  const { search } = Coordinator.prototype;
+  await onHealthyCluster(4, 1, async (stage) => {
+    const [client, other] = [connect(stage), connect(stage)];
+    await client.call([CREATE, ...new Array(100).fill(['PING'])]);
+    stubMethod(t, Coordinator.prototype, 'search', async function (this: Coordinator, ...args) {
+      if (args[0].definition.prefixes[0] === 'd:') await other.call([['FT.DROPINDEX', 'i'], CREATE.with(4, 'e:')]);
+      return search.apply(this, args);
+    });
+    t.regex(await client.call(['FT.SEARCH i *', 'HSET e:1 n 1'].map((line) => line.split(' '))), /^-TRYAGAIN .*\r\n:1/);
   });
 });
 
