@@ -253,6 +253,8 @@ export function siteCalls(partitioner: Partitioner) {
     libraries: call(15, CONFIG_SUMMARY, CONFIG_PART),
     /** The same for index definitions. Unknown to release 1.2.0. */
     indexes: call(27, CONFIG_SUMMARY, CONFIG_PART),
+    /** Responds once the site has stored a changed index definition. Unknown to release 1.2.0. */
+    storeIndex: call(28, CONFIG_PART, NO_FIELDS),
     publish: call(16, listOf(fieldsOf({ isSharded: FLAG, channel: TEXT, message: BYTES })), NO_FIELDS),
     /** Asks the site to compare a slot range with all its links now. Unknown to release 1.1.0. */
     compare: call(23, fieldsOf({ first: SLOT, last: SLOT }), NO_FIELDS),

@@ -6,6 +6,7 @@ import type { ReplicatedConfig } from '../replicated-config/replicated-config.js
 import type { SiteId } from '../versioning/actor.js';
 import { FEATURE_VERSIONS } from '../wire/versions.js';
 import type { Mesh } from './mesh.js';
+import { asLinkError } from './rpc.js';
 import type { SiteNode } from './site-node.js';
 
 export interface SharedConfigs {
@@ -24,6 +25,16 @@ export class SharedConfig {
     mesh.on(node.calls.libraries, (summary) => configs.libraries.deltaFor(summary));
     // Admission asks before the sites are linked.
     mesh.handlers.on(node.calls.indexes, (summary) => configs.indexes.deltaFor(summary));
+    mesh.on(node.calls.storeIndex, (part) => configs.indexes.adopt(part).then(() => null));
+  }
+
+  /** Sends an index's latest version to the reachable sites. Never rejects: a site that misses it pulls it later. */
+  async sendIndex(name: string): Promise<void> {
+    const { flushedUpTo, versions } = this.configs.indexes.state;
+    const part = { flushedUpTo, versions: new Map([...versions].filter(([each]) => each === name)) };
+    const { calls, registry } = this.node;
+    const sites = [...registry.links.keys()].filter((site) => this.#knowsIndexes(site) && this.mesh.reaches(site));
+    await Promise.all(sites.map((site) => this.mesh.call(site, calls.storeIndex, part).catch(asLinkError)));
   }
 
   /** The digests of the libraries and, after a space, of any indexes. Sites with the same versions have the same. */

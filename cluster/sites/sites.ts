@@ -61,6 +61,7 @@ export class Sites implements BackgroundTask {
   readonly #reports: Reports;
   readonly #admission: Admission;
   readonly #homes: Homes;
+  readonly #config: SharedConfig;
   readonly #upkeep: Upkeep;
   readonly #replication: Replication;
   #running: Promise<unknown> = Promise.resolve();
@@ -89,11 +90,12 @@ export class Sites implements BackgroundTask {
     this.#reports = new Reports(node, this.#log, (site) => mesh.isConnected(site), deps.strict);
     this.#upkeep = new Upkeep(node, mesh, this.#reports, this.#log.senders);
     this.#admission = new Admission(node, mesh, greetings, deps);
+    this.#config = new SharedConfig(node, mesh, deps);
     this.#replication = new Replication(
       node,
       mesh,
       greetings,
-      new SharedConfig(node, mesh, deps),
+      this.#config,
       this.#log,
       (sender) => new SiteExchange(node, mesh, trees, deps.throttle, sender),
     );
@@ -219,6 +221,11 @@ export class Sites implements BackgroundTask {
     const failure = await change();
     const unconfirmed = await greetAll();
     return unconfirmed === undefined ? failure : { code: 'OutcomeUnknown', reason: unconfirmed };
+  }
+
+  /** Resolves once the reachable sites have stored the creation or drop of an index, or have failed to. */
+  sendIndex(name: string): Promise<void> {
+    return this.#config.sendIndex(name);
   }
 
   status(): LinkStatus[] {

@@ -3,8 +3,10 @@
 import { createHash } from 'node:crypto';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Log } from '../../../cluster/ports/log.js';
+import type { LeaderView } from '../../../cluster/quorum/eligibility/leader-view.js';
 import type { Databases } from '../../../cluster/replicated-config/databases/databases.js';
 import { argumentsOf, type IndexDefinitions } from '../../../cluster/replicated-config/index-definitions.js';
+import type { Sites } from '../../../cluster/sites/sites.js';
 import type { IndexDefinition } from '../definition/definition.js';
 import { INDEX_NAME_BYTES_MAX, INDEXES_MAX } from '../limits.js';
 import { SearchError } from '../search-error.js';
@@ -23,6 +25,8 @@ export interface RegisteredIndex {
 interface RegistryNode {
   readonly indexDefinitions: IndexDefinitions;
   readonly databases: Pick<Databases, 'stored' | 'flushedUpTo'>;
+  readonly leaders: Pick<LeaderView, 'checkStall' | 'stalls'>;
+  readonly sites: Pick<Sites, 'sendIndex'> | undefined;
 }
 
 interface Entry {
@@ -41,6 +45,8 @@ export class IndexRegistry {
   readonly #listeners: (() => void)[] = [];
   #entries = new Map<string, Entry>();
   #list: readonly RegisteredIndex[] = [];
+  /** The stalls of this node after which `find` has asked the others. */
+  #stalls = 0;
 
   /** `parse` takes the arguments of `FT.CREATE` from the name on, and throws `SearchError`. */
   constructor(
@@ -73,10 +79,13 @@ export class IndexRegistry {
     return this.#definitions.sync();
   }
 
-  /** Like `get`, but asks the other nodes if the index is unknown, or if this node has just returned. */
+  /** Like `get`, but asks the other nodes if the index is unknown, or if this node has just returned or stalled. */
   async find(name: string): Promise<RegisteredIndex | Failure | undefined> {
     if (this.#definitions.mayBeStale) await this.#definitions.whenLinksSynced();
-    const failure = this.get(name) === undefined ? await this.sync() : undefined;
+    this.node.leaders.checkStall();
+    const { stalls } = this.node.leaders;
+    const failure = this.get(name) === undefined || stalls > this.#stalls ? await this.sync() : undefined;
+    this.#stalls = Math.max(this.#stalls, stalls);
     return this.get(name) ?? failure;
   }
 
@@ -91,16 +100,26 @@ export class IndexRegistry {
     if (this.get(name) !== undefined) return new SearchError(INDEX_EXISTS);
     if (found !== undefined && 'code' in found) return found;
     if (this.#list.length >= INDEXES_MAX) return new SearchError(`ERR at most ${INDEXES_MAX} indexes can exist`);
-    const stored = this.#definitions.set(name, args);
+    const stored = this.#set(name, args);
     const own = this.#entries.get(name)?.text;
     const failure = await stored;
     const winner = this.#entries.get(name)?.text;
     return failure ?? (own && winner && !own.equals(winner) ? new SearchError(INDEX_EXISTS) : undefined);
   }
 
-  /** Call after `find`. Resolves once no reachable node has the index. */
-  drop(name: string): Promise<Failure | undefined> {
-    return this.#definitions.set(name, undefined);
+  /**
+   * Call after `find`. Resolves once no reachable node has the index. It needs as many nodes as `create`, because clients
+   * drop an index to create it again.
+   */
+  async drop(name: string): Promise<Failure | undefined> {
+    return (await this.sync()) ?? this.#set(name, undefined);
+  }
+
+  /** Other sites get the change before the client's next write, which may be redis-om's record of it. */
+  async #set(name: string, args: readonly Buffer[] | undefined): Promise<Failure | undefined> {
+    const failure = await this.#definitions.set(name, args);
+    if (failure === undefined) await this.node.sites?.sendIndex(name);
+    return failure;
   }
 
   #update(): void {

@@ -92,7 +92,7 @@ test('of concurrent creations one wins, and equal ones all succeed without a sec
   expectEverywhere(scenario, [`other:f${replies.indexOf('OK')}`, 'same:f']);
 });
 
-test('a node that is cut off keeps its indexes, and neither denies nor creates others', async (t) => {
+test('a node that is cut off keeps its indexes, and neither drops them nor denies or creates others', async (t) => {
   const scenario = await Scenario.begin(undefined, 3);
   const [one, , alone] = scenario.machines;
   await scenario.waitFor(create(one, 'old'));
@@ -101,11 +101,29 @@ test('a node that is cut off keeps its indexes, and neither denies nor creates o
   t.deepEqual([await fieldAt(scenario, alone, 'old'), await fieldAt(scenario, alone, 'new')], ['f', 'Unavailable']);
   t.is(await create(alone, 'old'), INDEX_EXISTS, 'this needs no message');
   t.regex(await scenario.waitFor(create(alone, 'new', 'g')), /^Unavailable/);
+  t.like(await scenario.waitFor(registryAt(alone).drop('old')), { code: 'Unavailable' });
   scenario.heal();
   let found: string | undefined;
   do found = await fieldAt(scenario, alone, 'new');
   while (found === 'Unavailable');
   t.is(found, 'f');
+  expectEverywhere(scenario, ['new:f', 'old:f']);
+});
+
+test('a node that has stalled during a drop or a flush creates the index again', async (t) => {
+  const scenario = await Scenario.begin(undefined, 3);
+  const [one, , stalled] = scenario.machines;
+  await scenario.waitFor(create(one, 'a'));
+  for (const drop of [() => registryAt(one).drop('a'), () => nodeAt(one).databases.flush([0])]) {
+    registryAt(stalled);
+    stalled.freeze(60_000_000);
+    await scenario.advance(3_000);
+    await scenario.waitFor<unknown>(drop());
+    stalled.thaw();
+    t.is(await scenario.waitFor(create(stalled, 'a')), 'OK');
+    await scenario.advance(5_000);
+    expectEverywhere(scenario, ['a:f']);
+  }
 });
 
 test('a joining node gets the indexes without a request for them', async (t) => {

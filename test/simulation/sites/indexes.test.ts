@@ -44,6 +44,16 @@ testHistories({
       await expectAt([a, b], ['later:f']);
     },
   },
+  'a reachable site has a creation or a drop before the reply': {
+    async run() {
+      const [, a, b] = await linkedSites([SINGLE, {}]);
+      await a.advance(SPREAD_MS);
+      await createAt(a, 'books');
+      expectEverywhere(b, ['books:f']);
+      await b.waitFor(registryAt(b.node(2)).drop('books'));
+      expectEverywhere(a, []);
+    },
+  },
   'a site of an earlier release flushes indexes, and gets them after its upgrade': {
     async run() {
       const [, a, old] = await linkedSites([SINGLE, { ...LOGGED, ...SINGLE, protocolVersionMax: 16 }]);
