@@ -17,11 +17,10 @@ import { OK, type Reply, respond, simple } from '../reply.js';
 import type { Server } from '../server.js';
 
 const PORT_MAX = 65_535n;
-const HAS_KEYS =
-  'ERR this cluster has keys. Add REPLACE after the port to delete them, or MERGE to keep those that the source does not have';
-/** The variant of `HAS_KEYS` for `cartwheel follow`. */
-const HAS_KEYS_FOR_CLI =
-  'ERR this cluster has keys: --replace deletes them, --merge keeps those that the source does not have';
+const HAS_DATA_ADVICE =
+  '. Add REPLACE after the port to delete them, or MERGE to keep those that the source does not have';
+/** The variant for `cartwheel follow`. */
+const HAS_DATA_ADVICE_FOR_CLI = ': --replace deletes them, --merge keeps those that the source does not have';
 /** Other sites would keep writing, and a full copy would delete their keys. */
 const LINKED = 'ERR a site with links cannot replicate from Redis. Migrate first, and link the sites afterwards';
 const OWN_ADDRESS =
@@ -93,8 +92,11 @@ async function startError(
 ): Promise<string | undefined> {
   if (server.node.sites?.isLinked) return LINKED;
   if (await isClusterAddress(server, host, port)) return OWN_ADDRESS;
-  if (mayReplace || (await countKeys(server)) === 0) return undefined;
-  return by === undefined ? HAS_KEYS_FOR_CLI : HAS_KEYS;
+  if (mayReplace) return undefined;
+  const hasKeys = (await countKeys(server)) > 0;
+  if (!hasKeys && server.search.registry.list().length === 0) return undefined;
+  const advice = by === undefined ? HAS_DATA_ADVICE_FOR_CLI : HAS_DATA_ADVICE;
+  return `ERR this cluster has ${hasKeys ? 'keys' : 'search indexes'}${advice}`;
 }
 
 async function countKeys({ node, config }: Server): Promise<number> {

@@ -72,7 +72,6 @@ function versions(call: Call): void {
   });
 }
 
-/** Replies with the stamps of the latest `SWAPDB` and of each database's latest flush: `[swap, [flush, …]]`. */
 function hints({ server, slot }: Call): void {
   const { node } = server;
   const members = membersOf(server);

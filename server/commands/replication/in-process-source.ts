@@ -1,6 +1,6 @@
 import { withRetries } from '../../client/retry.js';
 import type { IndexArguments } from '../../datatypes/rdb/index-aux.js';
-import { readIndexes } from '../../migration/import-export/search-indexes.js';
+import { pollIndexes } from '../../migration/import-export/search-indexes.js';
 import type { CopySource } from '../../migration/to-redis/copy-session.js';
 import { accepted } from '../../migration/to-redis/errors.js';
 import { scan } from '../../migration/to-redis/source.js';
@@ -40,7 +40,7 @@ export class InProcessSource implements CopySource {
 
   async indexes(): Promise<readonly IndexArguments[] | Error> {
     const client = await this.database(0);
-    return readIndexes((...words) => client.call(...words));
+    return pollIndexes((...words) => client.call(...words));
   }
 
   async *names(db: number): AsyncGenerator<readonly Buffer[], void> {

@@ -33,15 +33,21 @@ export async function listIndexes(call: Call): Promise<ListedIndexes> {
   const names = (Array.isArray(listed) ? listed : []).map((name) =>
     Buffer.isBuffer(name) ? name : Buffer.from(String(name)),
   );
-  return { names, unnamed: Math.max(0, (await countIndexes(call)) - names.length) };
+  return { names, unnamed: Math.max(0, countIn(await call('INFO', 'everything')) - names.length) };
 }
 
 /** The definitions of a cluster. A user needs the permission for them only if `INFO` shows that there are any. */
 export async function readIndexes(call: Call): Promise<readonly IndexArguments[] | Error> {
   const reply = await call('DYNAMO', 'DATABASES', 'INDEXES');
   if (!(reply instanceof Error)) return Array.isArray(reply) ? (reply as IndexArguments[]) : [];
-  if (LACKS_DEFINITIONS.test(reply.message) || (await countIndexes(call)) === 0) return [];
+  if (LACKS_DEFINITIONS.test(reply.message) || countIn(await call('INFO', 'search')) === 0) return [];
   return new Error(`the search indexes cannot be read: ${reply.message}`);
+}
+
+/** Like `readIndexes`, for frequent calls. While there is no index, it causes no peer message and no ACL denial. */
+export async function pollIndexes(call: Call): Promise<readonly IndexArguments[] | Error> {
+  const info = await call('INFO', 'search');
+  return info instanceof Error || countIn(info) > 0 ? readIndexes(call) : [];
 }
 
 /** An existing index is kept if it is equivalent. Otherwise it differs, unless it is replaced. */
@@ -90,8 +96,8 @@ export function creatingCommand(args: IndexArguments): string {
   return ['FT.CREATE', ...args.map((word) => (PLAIN_WORD.test(`${word}`) ? `${word}` : quoted(word)))].join(' ');
 }
 
-async function countIndexes(call: Call): Promise<number> {
-  return Number(INDEX_COUNT.exec(String(await call('INFO', 'everything')))?.[1] ?? 0);
+function countIn(info: NodeReply): number {
+  return Number(INDEX_COUNT.exec(String(info))?.[1] ?? 0);
 }
 
 /** A file of RediSearch spells out the defaults that the application has omitted. */

@@ -8,7 +8,7 @@ import { RDB_VERSION } from '../../datatypes/rdb/rdb-codec.js';
 import type { CommandClient } from '../import-export/export-keys.js';
 import { readSnapshot } from '../import-export/key-snapshot.js';
 import { refuseOtherServer } from '../import-export/other-server.js';
-import { readIndexes } from '../import-export/search-indexes.js';
+import { pollIndexes } from '../import-export/search-indexes.js';
 import { type ClusterNode, nameOf, nodesIn } from './cluster-nodes.js';
 import { Connections } from './connections.js';
 import type { CopySource } from './copy-session.js';
@@ -113,7 +113,7 @@ export class Source implements CopySource {
   }
 
   indexes(): Promise<readonly IndexArguments[] | Error> {
-    return readIndexes((...words) => withRetries(() => this.#control.call(...words)));
+    return pollIndexes((...words) => withRetries(() => this.#control.call(...words)));
   }
 
   database(db: number): Promise<NodeClient> {

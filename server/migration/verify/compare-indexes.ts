@@ -12,7 +12,7 @@ import type { Observation } from './recheck.js';
 
 /** The properties of a field that affect results, and have a value. */
 const VALUES: readonly string[] = ['type', 'SEPARATOR', 'WEIGHT', 'data_type', 'dim', 'distance_metric'];
-const FLAGS: readonly string[] = ['CASESENSITIVE', 'NOSTEM', 'NOINDEX', 'SORTABLE'];
+const FLAGS: readonly string[] = ['CASESENSITIVE', 'NOSTEM', 'NOINDEX', 'SORTABLE', 'INDEXEMPTY', 'INDEXMISSING'];
 const UNNAMED = `${SEARCH_INDEXES} that FT._LIST did not name`;
 
 /** The properties of an index by name. One that only one side reports is not compared. */
@@ -64,6 +64,7 @@ function propertiesOf(reply: NodeReply): Properties {
     ['key type', String(definition.get('key_type'))],
     ['prefixes', sortedText(definition.get('prefixes'))],
     ['filter', String(definition.get('filter') ?? 'none')],
+    ['language', String(definition.get('default_language') ?? 'english').toLowerCase()],
     ['stop words', info.has('stopwords_list') ? sortedText(info.get('stopwords_list')) : 'the default'],
     ['fields', sortedText(fields.map((words) => Buffer.from(words[3] ?? '')))],
   ]);
@@ -72,9 +73,11 @@ function propertiesOf(reply: NodeReply): Properties {
     const options = words.slice(4);
     const field = `field ${JSON.stringify(words[3])}`;
     properties.set(`${field}, identifier`, words[1]);
-    for (const name of VALUES)
-      if (options.includes(name))
-        properties.set(`${field}, ${name}`, JSON.stringify(options[options.indexOf(name) + 1]));
+    for (const name of VALUES.filter((each) => options.includes(each))) {
+      const value = options[options.indexOf(name) + 1];
+      // Before release 7.2, Redis prints 0.1 as 0.10000000000000001.
+      properties.set(`${field}, ${name}`, JSON.stringify(name === 'WEIGHT' ? Number(value) : value));
+    }
     properties.set(`${field}, options`, FLAGS.filter((flag) => options.includes(flag)).join(' ') || 'none');
   }
   return properties;

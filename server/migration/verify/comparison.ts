@@ -62,12 +62,13 @@ export class Comparison {
       if (has.every(Boolean)) shared.add(database);
     }
     await this.#compareFunctions();
-    await this.#compareIndexes();
     for (const database of databases) {
       if (shared.has(database)) await this.#compareDatabase(database);
       else if (atSource.includes(database)) await this.#listAll(source, database, MISSING);
       else await this.#listAll(cluster, database, EXTRA);
     }
+    // `FT.INFO` waits for an index that is being built, as after an import.
+    await this.#compareIndexes();
     this.#report.step = 'finishing large keys';
     await this.#firstChecks.drained();
     this.#report.step = 'checking keys again';

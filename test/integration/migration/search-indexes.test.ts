@@ -59,6 +59,27 @@ test.serial('follow --to copies the indexes and their changes, and fails while o
   await target.call('ACL', 'SETUSER', 'default', '+@all');
 });
 
+test.serial('SAVE writes the indexes although its user may read no key', async (t) => {
+  const source = await connectEmptied(t, portOf(0));
+  await fill(source);
+  await source.call('ACL', 'SETUSER', 'saver', 'on', '>secret', '+save');
+  const saver = source.duplicate({ username: 'saver', password: 'secret', enableReadyCheck: false });
+  t.teardown(() => saver.disconnect());
+  await saver.save();
+  const [, dir] = (await source.config('GET', 'dir')) as string[];
+  t.regex((await cartwheel('restore', join(dir, 'dump.rdb'), '--check')).text, /search indexes: 3/);
+});
+
+test.serial('follow --to asks for no definitions while there is no index', async (t) => {
+  const [source, target] = [await connectEmptied(t, portOf(0)), await connectEmptied(t, portOf(1))];
+  await source.set('k', 1);
+  await source.config('RESETSTAT');
+  const copy = new FollowTo(t, portOf(0), portOf(1));
+  await eventually('the key is copied', () => target.get('k'), '1');
+  t.is(await copy.stop(), 0);
+  t.notRegex(await source.info('commandstats'), /dynamo\|databases/);
+});
+
 test.serial('a new index counts as an unsaved change, and start() loads it from the dump', async (t) => {
   const source = await connectEmptied(t, portOf(0));
   await source.hset('emma', 'genre', 'novel');

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import anyTest, { type ExecutionContext } from 'ava';
 import { waitUntil } from '../../../../../scripts/harness/processes/wait.js';
-import { bulks } from '../../commands/live-server.js';
+import { bulk, bulks } from '../../commands/live-server.js';
 import { cartwheel, type Fixture, type Run, startFixture } from './fixture.js';
 import { fileWith, indexParts, masterReplies, redisearchData, startSource, UNSORTED } from './module-data.js';
 
@@ -49,6 +49,25 @@ test('a backup has the indexes, also for a user with the permissions of release 
   await from.ask('ACL', 'SETUSER', 'backup', '-dynamo|databases');
   const denied = await backUp(to.file);
   t.true(denied.code === 1 && /the search indexes cannot be read: NOPERM/.test(denied.text), denied.text);
+});
+
+test('only a user who may read the keys of all indexes gets their definitions', async (t) => {
+  const from = await startFixture(t);
+  await create(from, BOOKS);
+  await from.ask('ACL', 'SETUSER', 'shop', 'on', '>secret', '~books:*', '+@all', '-@dangerous', '+acl');
+  await from.ask('AUTH', 'shop', 'secret');
+  t.deepEqual(await definitionsOf(from), [BOOKS]);
+  await from.ask('ACL', 'SETUSER', 'shop', 'resetkeys', '~cart:*');
+  t.regex(await definitionsOf(from).then(String, String), /NOPERM User shop has no permissions to read the keys/);
+});
+
+test('follow deletes the indexes of a cluster without keys only with --replace', async (t) => {
+  const to = await startFixture(t);
+  await create(to, 'own SCHEMA a TAG');
+  const { code, text } = await cartwheel('follow', await startSource(t, masterReplies(REDIS_FILE, [])), '-p', to.port);
+  t.true(code !== 0 && text.includes('this cluster has search indexes: --replace deletes them'), text);
+  await follow(t, to, [], '--replace');
+  t.deepEqual(await definitionsOf(to), [BOOKS]);
 });
 
 test('an export fails, and prints the command with which Redis gets the index', async (t) => {
@@ -125,4 +144,27 @@ test("a merge that copies everything again keeps only the cluster's own indexes"
   process.emit('SIGINT', 'SIGINT');
   t.regex((await running).text, /dropped an index together with its keys: copying everything again/);
   t.deepEqual(await definitionsOf(to), ['own SCHEMA a TAG']);
+});
+
+test('verify compares weights as numbers, and notices the options that Cartwheel lacks', async (t) => {
+  const to = await startFixture(t);
+  await create(to, 'i SCHEMA f TEXT WEIGHT 0.1');
+  const codeFor = async (rule: string[], options: string[]): Promise<number> => {
+    const field = 'identifier f attribute f type TEXT WEIGHT 0.10000000000000001'.split(' ');
+    const pairs = [bulk('key_type'), bulk('HASH'), bulk('prefixes'), bulks(''), ...rule.map((word) => bulk(word))];
+    const definition = `${bulk('index_definition')}*${pairs.length}\r\n${pairs.join('')}`;
+    const url = await startSource(t, {
+      INFO: bulk('db0:keys=0\r\n'),
+      SCAN: `*2\r\n${bulk('0')}*0\r\n`,
+      FUNCTION: '*0\r\n',
+      'FT._LIST': bulks('i'),
+      'FT.INFO': `*4\r\n${definition}${bulk('attributes')}*1\r\n${bulks(...field, ...options)}`,
+    });
+    const { code, text } = await cartwheel('verify', url, '-p', to.port, '--recheck-delay-ms', 0);
+    t.not(code, 2, text);
+    return code;
+  };
+  t.is(await codeFor([], []), 0);
+  t.is(await codeFor(['default_language', 'german'], []), 1);
+  t.is(await codeFor([], ['INDEXMISSING']), 1);
 });
