@@ -46,6 +46,7 @@ export class Network {
   readonly #listening = new Map<string, Listening>();
   readonly #stalledUntilUs = new Map<string, number>();
   readonly #slowUntilUs = new Map<string, number>();
+  readonly #lagsUs = new Map<string, number>();
   readonly #distancesUs = new Map<string, number>();
   readonly #connections = new Set<Connection>();
 
@@ -82,6 +83,11 @@ export class Network {
   /** Delays all traffic to and from `host` for `durationUs`. */
   slow(host: string, durationUs: number): void {
     this.#slowUntilUs.set(host, this.scheduler.nowUs + durationUs);
+  }
+
+  /** Delays each chunk from `from` to `to` by `lagUs`, so that they stay apart, unlike after a stall. */
+  setLag(from: string, to: string, lagUs: number): void {
+    this.#lagsUs.set(`${from}>${to}`, lagUs);
   }
 
   /** Adds a permanent one-way delay between all hosts of two sites. */
@@ -146,7 +152,8 @@ export class Network {
     const slowUs = this.isSlow(from) || this.isSlow(to) ? SLOW_US : 0;
     const delay = delayUs + slowUs + this.random.below(jitterUs + 1);
     const distanceUs = this.#distancesUs.size && (this.#distancesUs.get(`${siteOf(from)}>${siteOf(to)}`) ?? 0);
-    return distanceUs + Math.ceil((this.random.chance(slowChance) ? delay * 10 : delay) / grainUs) * grainUs;
+    const lagUs = this.#lagsUs.size && (this.#lagsUs.get(`${from}>${to}`) ?? 0);
+    return distanceUs + lagUs + Math.ceil((this.random.chance(slowChance) ? delay * 10 : delay) / grainUs) * grainUs;
   }
 
   forget(connection: Connection): void {

@@ -29,7 +29,7 @@ export interface ScanQuorum extends Pick<QuorumClass, 'freshWs'> {
 }
 
 /** Groups the configured keyspaces into classes. */
-export function quorumClasses(keyspaces: Keyspaces): readonly QuorumClass[] {
+export function quorumClasses(keyspaces: Pick<Keyspaces, 'rows'>): readonly QuorumClass[] {
   const classes = new Map<string, QuorumClass>();
   for (const row of keyspaces.rows()) {
     const name = `${row.n} ${row.sloppy}`;

@@ -11,7 +11,7 @@ import type { SearchCounters, SearchPaths } from './counters.js';
 import { Declined, RESTART } from './interruption.js';
 import { BACKLOG_MS, type SearchThresholds } from './limits.js';
 import type { LocalSteps, Step } from './local-steps.js';
-import type { BodyOf, ResultOf, StepName } from './messages.js';
+import type { BodyOf, HeadOf, ResultOf, Selection, StepName } from './messages.js';
 import type { Plan } from './plan.js';
 import { lateMs, type Planner } from './planner.js';
 import { runRemoteStep, type Send } from './remote-step.js';
@@ -42,7 +42,7 @@ export interface AttemptOwner {
 }
 
 export class Attempt {
-  readonly #tokens = new Map<Target, number>();
+  readonly #opened = new Map<Target, Pick<HeadOf<'open'>, 'token' | 'mark'>>();
 
   constructor(
     readonly parts: AttemptParts,
@@ -63,7 +63,7 @@ export class Attempt {
     this.parts.counters.rounds++;
     const calls = Array.from(bodies, async ([target, body]): Promise<[Target, ResultOf<N>]> => {
       try {
-        const token = this.#tokens.get(target) ?? 0;
+        const token = this.#opened.get(target)?.token ?? 0;
         const result = await this.#run(target, { name, index: this.index, request, token, body });
         if (!isValid(result, body)) throw new Declined();
         return [target, result];
@@ -79,15 +79,24 @@ export class Attempt {
     return new Map(results);
   }
 
-  /** Later steps hold only while the node's token is the one that it has given first. */
-  keepToken(target: Target, token: number): void {
-    this.#tokens.set(target, token);
+  /** Later steps refer to the token and the mark that the node has given first. */
+  noteOpened(target: Target, { token, mark }: HeadOf<'open'>): void {
+    this.#opened.set(target, { token, mark });
+  }
+
+  selectionOf(target: Target, evaluated: readonly number[], excluded: readonly string[]): Selection {
+    return { evaluated, excluded, since: this.#opened.get(target)?.mark ?? 0 };
   }
 
   /** The bodies of a step for the evaluators. */
-  forEvaluators<Body>(bodyOf: (evaluated: readonly number[]) => Body): Map<Target, Body> {
+  forEvaluators<Rest>(excluded: readonly string[], rest: Rest): Map<Target, Selection & Rest> {
     const evaluators = this.plan.assignments.filter(({ evaluated }) => evaluated.length > 0);
-    return new Map(evaluators.map(({ target, evaluated }) => [target, bodyOf(evaluated)]));
+    return new Map(
+      evaluators.map(({ target, evaluated }) => [
+        target,
+        { ...this.selectionOf(target, evaluated, excluded), ...rest },
+      ]),
+    );
   }
 
   #run<N extends StepName>(target: Target, step: Step<N>): Promise<ResultOf<N>> {

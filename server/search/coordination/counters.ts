@@ -20,6 +20,7 @@ export function newSearchPaths() {
     'range split': 0,
     'range listed': 0,
     'key without a sure version': 0,
+    'key arrived late': 0,
     'lagging replica avoided': 0,
     'differences repaired first': 0,
     'replica declined': 0,

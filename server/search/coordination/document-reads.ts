@@ -48,6 +48,14 @@ export class DocumentReads {
     throw new Setback();
   }
 
+  /** Reads and returns the keys that the evaluators have left out, because they had arrived after the first step. */
+  async readArrived(results: Iterable<{ readonly head: { readonly arrived: readonly string[] } }>): Promise<string[]> {
+    const arrived = [...results].flatMap(({ head }) => head.arrived);
+    this.attempt.parts.paths['key arrived late'] += arrived.length;
+    await this.read(arrived);
+    return arrived;
+  }
+
   /** Parses keys that have been read. */
   *parse(keys: readonly string[]): Work<{ documents: Document[]; failures: number }> {
     const { index, task } = this.attempt;

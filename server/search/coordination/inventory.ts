@@ -1,11 +1,12 @@
 /** Counts and lists all documents of an index, with the same verification as a search. */
 
 import { chunksOf } from '../../../cluster/bytes/chunks.js';
+import type { Target } from '../../../cluster/placement/target.js';
 import { wholeShard } from '../feed/version-table.js';
 import type { Attempt } from './attempt.js';
 import { DocumentReads } from './document-reads.js';
 import { KEYS_PER_BATCH } from './limits.js';
-import type { ListedKey } from './messages.js';
+import type { ListedKey, Selection } from './messages.js';
 import { verify } from './verification.js';
 
 export interface Counts {
@@ -21,11 +22,19 @@ async function verifyAndRead(attempt: Attempt) {
   return { excluded: verified.differing, ...(await attempt.task.run(reads.parse(verified.differing))) };
 }
 
+/** Also reads the keys that the evaluators have left out. */
+async function measure(attempt: Attempt, bodies: ReadonlyMap<Target, Selection>) {
+  const reads = new DocumentReads(attempt, []);
+  const results = [...(await attempt.round('measure', undefined, bodies)).values()];
+  const arrived = await reads.readArrived(results);
+  return { heads: results.map(({ head }) => head), arrived, ...(await attempt.task.run(reads.parse(arrived))) };
+}
+
 export async function countDocuments(attempt: Attempt): Promise<Counts> {
   const { excluded, ...own } = await verifyAndRead(attempt);
-  const bodies = attempt.forEvaluators((evaluated) => ({ evaluated, excluded }));
-  const counts = { documents: own.documents.length, failures: own.failures };
-  for (const { head } of (await attempt.round('measure', undefined, bodies)).values()) {
+  const { heads, ...late } = await measure(attempt, attempt.forEvaluators(excluded, {}));
+  const counts = { documents: own.documents.length + late.documents.length, failures: own.failures + late.failures };
+  for (const head of heads) {
     counts.documents += head.documents;
     counts.failures += head.failures;
   }
@@ -45,7 +54,6 @@ export async function listDocuments(
   };
   const { excluded, documents } = await verifyAndRead(attempt);
   if (!(await passOn(documents.map(({ key }) => key)))) return;
-  const isOwn = new Set(excluded);
   const perShard = Math.max(1, parts.planner.documentsOf(index.definition) / plan.teams.size);
   for (const { target, evaluated } of plan.assignments) {
     const left = evaluated.filter((shard) => !done.has(shard));
@@ -53,7 +61,9 @@ export async function listDocuments(
       const release = task.checkpoint();
       const body = { split: [], listed: shards.map(wholeShard) };
       const { items = [] } = (await attempt.round('examine', undefined, new Map([[target, body]]))).get(target) ?? {};
-      if (!(await passOn(documentKeys(items, isOwn)))) return;
+      const late = await measure(attempt, new Map([[target, attempt.selectionOf(target, shards, excluded)]]));
+      if (!(await passOn(documentKeys(items, new Set([...excluded, ...late.arrived]))))) return;
+      if (!(await passOn(late.documents.map(({ key }) => key)))) return;
       for (const shard of shards) done.add(shard);
       release();
     }

@@ -78,8 +78,11 @@ export class LocalSteps {
     const documents = held.reduce((sum, shard) => sum + local.versions.digest(wholeShard(shard)).count, 0);
     const answered = new Set(unsure.length === 0 ? [] : [...held, ...compared]);
     const items = unsure.filter(({ shard }) => answered.has(shard)).map(({ key }) => key);
-    const statistics = yield* this.#statistics(local, request, { evaluated, excluded: [] });
-    return { head: { token, documents, digests, statistics }, items };
+    // A replica that is a quorum by itself has every acknowledged write.
+    const mark = compared.length === 0 || evaluated.length === 0 ? 0 : local.feed.keys.arrivals.mark();
+    const { scope } = this.#select(local, { evaluated, excluded: [], since: 0 });
+    const statistics = yield* statisticsIn(local, evaluated.length === 0 ? undefined : request, scope);
+    return { head: { token, mark, documents, digests, statistics }, items };
   }
 
   *#examine({ task, local }: Context, { body: { split, listed } }: Step<'examine'>): Work<ResultOf<'examine'>> {
@@ -118,33 +121,29 @@ export class LocalSteps {
   }
 
   *#measure({ local }: Context, { index, request, body }: Step<'measure'>): Work<ResultOf<'measure'>> {
-    this.#requireServed(local, body.evaluated);
+    const { scope, arrived } = this.#select(local, body);
     const { partitioner } = this.node.routes;
     const shardOf = (key: string) =>
       this.indexes.shards.of(partitioner.addressOf(index.db, Buffer.from(key, 'latin1')));
-    const { documents, failures } = local.versions.count(this.#scopeOf(body), shardOf);
-    return { head: { documents, failures, statistics: yield* this.#statistics(local, request, body) }, items: [] };
+    const { documents, failures } = local.versions.count(scope, shardOf);
+    const statistics = yield* statisticsIn(local, request, scope);
+    return { head: { documents, failures, statistics, arrived }, items: [] };
   }
 
   *#evaluate({ task, local }: Context, { request, body }: Step<'evaluate'>): Work<ResultOf<'evaluate'>> {
     if (request === undefined) throw new MalformedFields('an evaluation needs a query');
-    this.#requireServed(local, body.evaluated);
+    const { scope, arrived } = this.#select(local, body);
     const documents = body.evaluated.reduce((sum, shard) => sum + local.versions.digest(wholeShard(shard)).count, 0);
     const expectedBytes = Math.min(body.count, documents) * ITEM_BYTES.hit;
     task.reserve(expectedBytes);
-    const { total, best } = yield* local.index.search(request, this.#scopeOf(body), body.statistics, body.count);
+    const { total, best } = yield* local.index.search(request, scope, body.statistics, body.count);
     let bytes = 0;
     for (const [at, hit] of best.entries()) {
       bytes += STEPS.evaluate.bytesOf(hit);
       if (at % ITEMS_PER_YIELD === ITEMS_PER_YIELD - 1) yield;
     }
     task.reserve(Math.max(0, bytes - expectedBytes));
-    return { head: { total }, items: best };
-  }
-
-  *#statistics(local: LocalIndex, request: SearchRequest | undefined, of: Selection): Work<Statistics | undefined> {
-    if (request === undefined || of.evaluated.length === 0) return undefined;
-    return yield* local.index.statistics(request, this.#scopeOf(of));
+    return { head: { total, arrived }, items: best };
   }
 
   #requireServed(local: LocalIndex, shards: readonly number[]): void {
@@ -153,9 +152,27 @@ export class LocalSteps {
     if (missing.length > 0) throw new Declined([...new Set(missing)]);
   }
 
-  #scopeOf({ evaluated, excluded }: Selection): Scope {
+  #select(local: LocalIndex, { evaluated, excluded, since }: Selection): { scope: Scope; arrived: string[] } {
+    this.#requireServed(local, evaluated);
+    const arrivals = since === 0 ? [] : local.feed.keys.arrivals.since(since);
+    if (arrivals === undefined) throw new Declined();
     const shards = new Uint8Array(this.indexes.shards.count);
     for (const shard of evaluated) shards[shard] = 1;
-    return { shards, excluded: new Set(excluded) };
+    const leftOut = new Set(excluded);
+    const arrived: string[] = [];
+    for (const { key, shard } of arrivals) {
+      if (shards[shard] !== 1 || leftOut.has(key)) continue;
+      leftOut.add(key);
+      arrived.push(key);
+    }
+    return { scope: { shards, excluded: leftOut }, arrived };
   }
+}
+
+function* statisticsIn(
+  local: LocalIndex,
+  request: SearchRequest | undefined,
+  scope: Scope,
+): Work<Statistics | undefined> {
+  return request && (yield* local.index.statistics(request, scope));
 }

@@ -28,6 +28,8 @@ import { ITEM_BYTES } from './limits.js';
 export interface Selection {
   readonly evaluated: readonly number[];
   readonly excluded: readonly string[];
+  /** The mark that `open` has returned. Later arrivals are left out too, and reported as `arrived`. 0 keeps them. */
+  readonly since: number;
 }
 
 export interface ListedKey {
@@ -43,7 +45,13 @@ interface StepTypes {
   /** Items: the keys that the replica cannot vouch for. `documents` counts its whole index. */
   open: {
     body: { held: readonly number[]; compared: readonly number[]; evaluated: readonly number[] };
-    head: { token: number; documents: number; digests: readonly Digest[]; statistics: Statistics | undefined };
+    head: {
+      token: number;
+      mark: number;
+      documents: number;
+      digests: readonly Digest[];
+      statistics: Statistics | undefined;
+    };
     item: string;
   };
   /** The digests of the parts of each split range, and the entries of each listed one. */
@@ -54,12 +62,12 @@ interface StepTypes {
   };
   measure: {
     body: Selection;
-    head: { documents: number; failures: number; statistics: Statistics | undefined };
+    head: { documents: number; failures: number; statistics: Statistics | undefined; arrived: readonly string[] };
     item: never;
   };
   evaluate: {
     body: Selection & { statistics: Statistics; count: number };
-    head: { total: number };
+    head: { total: number; arrived: readonly string[] };
     item: Hit;
   };
 }
@@ -87,7 +95,8 @@ const SHARDS = listOf(U32);
 const RANGES = listOf(fieldsOf<Range>({ shard: U32, depth: U8, prefix: U32 }));
 const DIGESTS = listOf(fieldsOf<Digest>({ count: U32, sum: U32 }));
 const STATISTICS = fieldsOf<Statistics>({ documents: U64, length: U64, frequencies: mapOf(TEXT, U64) });
-const SELECTION = { evaluated: SHARDS, excluded: listOf(TEXT) };
+const KEYS = listOf(TEXT);
+const SELECTION = { evaluated: SHARDS, excluded: KEYS, since: U64 };
 const SORT_VALUE = { none: 0, number: 1, text: 2 } as const;
 
 const NO_ITEM: Codec<never> = {
@@ -119,7 +128,13 @@ export const STEPS: { readonly [N in StepName]: StepRow<N> } = {
   open: {
     code: 1,
     body: fieldsOf<BodyOf<'open'>>({ held: SHARDS, compared: SHARDS, evaluated: SHARDS }),
-    head: fieldsOf<HeadOf<'open'>>({ token: U64, documents: U64, digests: DIGESTS, statistics: maybe(STATISTICS) }),
+    head: fieldsOf<HeadOf<'open'>>({
+      token: U64,
+      mark: U64,
+      documents: U64,
+      digests: DIGESTS,
+      statistics: maybe(STATISTICS),
+    }),
     item: TEXT,
     bytesOf: (key) => ITEM_BYTES.entry + key.length,
   },
@@ -133,14 +148,14 @@ export const STEPS: { readonly [N in StepName]: StepRow<N> } = {
   measure: {
     code: 3,
     body: fieldsOf<Selection>(SELECTION),
-    head: fieldsOf<HeadOf<'measure'>>({ documents: U64, failures: U64, statistics: maybe(STATISTICS) }),
+    head: fieldsOf<HeadOf<'measure'>>({ documents: U64, failures: U64, statistics: maybe(STATISTICS), arrived: KEYS }),
     item: NO_ITEM,
     bytesOf: () => 0,
   },
   evaluate: {
     code: 4,
     body: fieldsOf<BodyOf<'evaluate'>>({ ...SELECTION, statistics: STATISTICS, count: U32 }),
-    head: fieldsOf<HeadOf<'evaluate'>>({ total: U64 }),
+    head: fieldsOf<HeadOf<'evaluate'>>({ total: U64, arrived: KEYS }),
     item: HIT,
     bytesOf: ({ key, sortValue }) =>
       ITEM_BYTES.hit + key.length + (typeof sortValue === 'string' ? sortValue.length : 0),

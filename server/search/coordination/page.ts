@@ -6,7 +6,7 @@
 import type { Content, Selector } from '../../types/searchable.js';
 import type { Document } from '../documents/document.js';
 import { evaluate } from '../evaluation/evaluate.js';
-import type { Hit, Hits, Statistics } from '../evaluation/hits.js';
+import type { Hit, Hits } from '../evaluation/hits.js';
 import { mergeHits, pageOf, wantedHits } from '../evaluation/order.js';
 import { NO_STATISTICS, needsStatistics, statisticsOf, sumStatistics } from '../evaluation/statistics.js';
 import type { SearchRequest } from '../query/request.js';
@@ -15,6 +15,7 @@ import type { Attempt } from './attempt.js';
 import { DocumentReads } from './document-reads.js';
 import { RESTART } from './interruption.js';
 import { EXCLUDED_BYTES_MAX, ITEMS_PER_YIELD, SPARE_HITS_MIN } from './limits.js';
+import type { ResultOf } from './messages.js';
 import { verify } from './verification.js';
 
 export interface Row {
@@ -31,7 +32,9 @@ const NO_HITS: Hits = { total: 0, best: [] };
 const NO_CONTENT: Content = { select: () => [], text: () => undefined, whole: () => [] };
 
 export class PageSearch {
-  readonly #reads: DocumentReads;
+  /** A key that this node evaluates itself may be large and no hit, so only its indexed fields are read at first. */
+  readonly #indexed: DocumentReads;
+  readonly #contents: DocumentReads;
   /** Without content to return, the hits need no reading. */
   readonly #needsContent: boolean;
   /** The keys that this node evaluates itself, and their hits. */
@@ -47,7 +50,8 @@ export class PageSearch {
     private readonly request: SearchRequest,
   ) {
     const selectors = request.returned?.flatMap((item): Selector[] => ('selector' in item ? [item.selector] : []));
-    this.#reads = new DocumentReads(attempt, selectors ?? 'whole');
+    this.#indexed = new DocumentReads(attempt, []);
+    this.#contents = new DocumentReads(attempt, selectors ?? 'whole');
     this.#needsContent = selectors?.length !== 0;
   }
 
@@ -70,50 +74,57 @@ export class PageSearch {
     const { attempt, request } = this;
     const isScored = needsStatistics(request);
     const verified = await verify(attempt, isScored ? request : undefined);
-    const { differing } = verified;
     if (verified.statistics !== undefined) {
       this.#statistics = sumStatistics(verified.statistics);
       return;
     }
-    const [, theirs] = await Promise.all([
-      this.#reads.readDiffering(verified),
-      isScored && verified.isComplete ? this.#statisticsWithout(differing) : [],
+    const [, measured] = await Promise.all([
+      this.#indexed.readDiffering(verified),
+      isScored && verified.isComplete ? this.#measure(verified.differing) : [],
     ]);
-    const { documents } = await attempt.task.run(this.#reads.parse(differing));
+    const keys = verified.differing.concat(await this.#indexed.readArrived(measured));
+    const { documents } = await attempt.task.run(this.#indexed.parse(keys));
     const own = isScored ? await attempt.task.run(statisticsOf(request, documents)) : NO_STATISTICS;
-    this.#statistics = sumStatistics([...theirs, own]);
-    await attempt.task.run(this.#takeOver(differing, documents));
+    this.#statistics = sumStatistics([...measured.flatMap(({ head }) => head.statistics ?? []), own]);
+    await attempt.task.run(this.#takeOver(keys, documents));
   }
 
-  async #statisticsWithout(excluded: readonly string[]): Promise<Statistics[]> {
+  async #measure(excluded: readonly string[]): Promise<ResultOf<'measure'>[]> {
     const { attempt, request } = this;
-    const bodies = attempt.forEvaluators((evaluated) => ({ evaluated, excluded }));
-    const results = await attempt.round('measure', request, bodies);
-    return [...results.values()].flatMap(({ head }) => head.statistics ?? []);
+    return [...(await attempt.round('measure', request, attempt.forEvaluators(excluded, {}))).values()];
   }
 
+  /** `documents` replace what this node has of `keys`. */
   *#takeOver(keys: readonly string[], documents: readonly Document[]): Work<void> {
     const { request } = this;
+    const taken = new Set(keys);
+    const kept = yield* filtered(this.#ownHits.best, ({ key }) => !taken.has(key));
     for (const key of keys) {
+      if (this.#own.has(key)) continue;
       this.#own.add(key);
       this.#ownBytes += key.length;
     }
     const hits = yield* evaluate(request, documents, this.#statistics, documents.length);
-    this.#ownHits = yield* mergeHits(request, [this.#ownHits, hits], this.#own.size);
+    this.#ownHits = yield* mergeHits(request, [{ total: kept.length, best: kept }, hits], this.#own.size);
+  }
+
+  *#takeOverRead(keys: readonly string[], reads: DocumentReads): Work<void> {
+    yield* this.#takeOver(keys, (yield* reads.parse(keys)).documents);
   }
 
   /** The best `count` hits among the keys of the evaluators. */
   async #evaluate(count: number): Promise<Hits> {
     const { attempt, request } = this;
     if (this.#ownBytes > 2 * EXCLUDED_BYTES_MAX) throw RESTART;
-    const [excluded, statistics] = [[...this.#own], this.#statistics];
-    const bodies = attempt.forEvaluators((evaluated) => ({ evaluated, excluded, statistics, count }));
+    const bodies = attempt.forEvaluators([...this.#own], { statistics: this.#statistics, count });
     const results = await attempt.round(
       'evaluate',
       request,
       bodies,
       ({ head, items }) => items.length === Math.min(count, head.total),
     );
+    const arrived = await this.#indexed.readArrived(results.values());
+    if (arrived.length > 0) await attempt.task.run(this.#takeOverRead(arrived, this.#indexed));
     const parts = Array.from(results.values(), ({ head, items }) => ({ total: head.total, best: items }));
     return parts.length === 1 ? parts[0] : attempt.task.run(mergeHits(request, parts, count));
   }
@@ -125,7 +136,7 @@ export class PageSearch {
     const confirmed = new Set<string>();
     for (let theirs = evaluated; isComplete || theirs.best.length >= wanted; ) {
       const { total, hits, unread } = await task.run(this.#select(theirs, confirmed));
-      if (unread.length > 0) await this.#reads.read(unread.map(({ key }) => key));
+      if (unread.length > 0) await this.#contents.read(unread.map(({ key }) => key));
       const changed = unread.length === 0 ? [] : await task.run(this.#changedAmong(unread, confirmed));
       if (changed.length === 0) return { total, rows: await task.run(this.#rowsOf(hits)) };
       this.attempt.parts.paths['hit changed before it was read'] += changed.length;
@@ -142,7 +153,7 @@ export class PageSearch {
     const merged =
       this.#own.size === 0 ? theirs : yield* mergeHits(request, parts, theirs.best.length + this.#own.size);
     const { total, hits } = yield* pageOf(request, merged);
-    const isUnread = ({ key }: Hit): boolean => !confirmed.has(key) && !this.#own.has(key);
+    const isUnread = ({ key }: Hit): boolean => !confirmed.has(key);
     const unread = this.#needsContent ? yield* filtered(hits, isUnread) : [];
     if (unread.length === 0 || this.#margin === 0) return { total, hits, unread };
     const around = yield* pageOf(widened(request, this.#margin), merged);
@@ -154,20 +165,22 @@ export class PageSearch {
   *#changedAmong(hits: readonly Hit[], confirmed: Set<string>): Work<string[]> {
     const changed = yield* filtered(hits, ({ key, version }) => {
       confirmed.add(key);
-      return this.#reads.get(key)?.version !== version;
+      return this.#contents.get(key)?.version !== version;
     });
     return changed.map(({ key }) => key);
   }
 
   *#replace({ total, best }: Hits, changed: readonly string[]): Work<Hits> {
-    yield* this.#takeOver(changed, (yield* this.#reads.parse(changed)).documents);
-    return { total: total - changed.length, best: yield* filtered(best, ({ key }) => !this.#own.has(key)) };
+    yield* this.#takeOverRead(changed, this.#contents);
+    const kept = yield* filtered(best, ({ key }) => !this.#own.has(key));
+    return { total: total - (best.length - kept.length), best: kept };
   }
 
   *#rowsOf(hits: readonly Hit[]): Work<Row[]> {
     const rows: Row[] = [];
     for (const hit of hits) {
-      if (rows.push({ hit, content: this.#reads.get(hit.key)?.content ?? NO_CONTENT }) % ITEMS_PER_YIELD === 0) yield;
+      if (rows.push({ hit, content: this.#contents.get(hit.key)?.content ?? NO_CONTENT }) % ITEMS_PER_YIELD === 0)
+        yield;
     }
     return rows;
   }

@@ -6,7 +6,8 @@ import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import {
   missingResponses,
-  quorumClassOf,
+  type QuorumClass,
+  quorumClasses,
   type ScanQuorum,
   scanQuorumOf,
 } from '../../../cluster/services/scan/scan-quorum.js';
@@ -25,8 +26,8 @@ export interface Experience {
 }
 
 interface IndexState {
-  /** Only those of the keyspaces that its prefixes overlap, so that other keyspaces need no quorum. */
-  readonly shards: readonly number[];
+  /** The class of each shard. Only the keyspaces that its prefixes overlap count, so the others need no quorum. */
+  readonly classes: ReadonlyMap<number, QuorumClass>;
   /** As the last search has estimated. */
   documents: number;
   lagging: { readonly ids: ReadonlySet<NodeId>; readonly untilUs: number } | undefined;
@@ -74,9 +75,9 @@ export class Planner {
     const known = state.plans.get(spreads);
     if (isUsual && known?.signature === signature) return known.plan;
     const plan = planSearch({
-      shards: state.shards,
+      shards: [...state.classes.keys()],
       spreads,
-      quorumOf: (shard) => this.#quorumOf(shard, isStrict),
+      quorumOf: (shard) => this.#quorumOf(state, shard, isStrict),
       rankOf: (target) => ranks.get(target),
       declines: ({ id }, shard) => declined.get(id)?.size === 0 || declined.get(id)?.has(shard) === true,
       missing: (quorum, responders) => missingResponses(leaders, quorum, responders, false),
@@ -89,17 +90,18 @@ export class Planner {
   spareQuorums(definition: IndexDefinition): Map<number, Pick<ScanQuorum, 'primaries' | 'needed'>> {
     const quorums = new Map<number, Pick<ScanQuorum, 'primaries' | 'needed'>>();
     const isStrict = hasStrictKeys(this.node, definition);
-    for (const shard of this.#stateOf(definition).shards) {
-      const { primaries, needed } = this.#quorumOf(shard, isStrict);
+    const state = this.#stateOf(definition);
+    for (const shard of state.classes.keys()) {
+      const { primaries, needed } = this.#quorumOf(state, shard, isStrict);
       const reachable = primaries.filter(isReachable);
       if (needed > 1 && reachable.length > needed) quorums.set(shard, { primaries: reachable, needed });
     }
     return quorums;
   }
 
-  #quorumOf(shard: number, isStrict: boolean): ScanQuorum {
+  #quorumOf({ classes }: IndexState, shard: number, isStrict: boolean): ScanQuorum {
     const { shards, node } = this;
-    const kind = shards.classes[shards.classOf(shard)];
+    const kind = classes.get(shard) ?? shards.classes[shards.classOf(shard)];
     const partition = shards.partitionOf(shard);
     const quorum = scanQuorumOf(kind, node.routes.placement(partition, kind.n));
     if (!isStrict || !node.strict.hasKeysWith(kind.n)) return quorum;
@@ -131,18 +133,23 @@ export class Planner {
   #stateOf(definition: IndexDefinition): IndexState {
     const known = this.#states.get(definition);
     if (known !== undefined) return known;
-    const state = { shards: this.#shardsOf(definition), documents: 0, lagging: undefined, plans: new Map() };
+    const state = { classes: this.#classesOf(definition), documents: 0, lagging: undefined, plans: new Map() };
     this.#states.set(definition, state);
     return state;
   }
 
-  #shardsOf({ prefixes }: IndexDefinition): number[] {
+  #classesOf({ prefixes }: IndexDefinition): Map<number, QuorumClass> {
     const { shards } = this;
     const { keyspaces } = this.node;
-    const inner = keyspaces
-      .rows()
-      .flatMap(({ prefix }) => (prefixes.some((outer) => prefix.startsWith(outer)) ? prefix : []));
-    const classes = new Set([...prefixes, ...inner].map((prefix) => quorumClassOf(shards.classes, keyspaces, prefix)));
-    return Array.from({ length: shards.count }, (_, shard) => shard).filter((at) => classes.has(shards.classOf(at)));
+    const inner = keyspaces.rows().filter(({ prefix }) => prefixes.some((outer) => prefix.startsWith(outer)));
+    const rows = [...prefixes.map((prefix) => keyspaces.of(prefix)), ...inner];
+    const overlapped = quorumClasses({ rows: () => rows });
+    const classes = new Map<number, QuorumClass>();
+    for (let shard = 0; shard < shards.count; shard++) {
+      const { n, sloppy } = shards.classes[shards.classOf(shard)];
+      const kind = overlapped.find((each) => each.n === n && each.sloppy === sloppy);
+      if (kind !== undefined) classes.set(shard, kind);
+    }
+    return classes;
   }
 }

@@ -1,6 +1,7 @@
 /**
  * Finds the keys on which the chosen replicas disagree. For every other key, the evaluator has each write that was
- * acknowledged before the search began, because a quorum has shown the same version since.
+ * acknowledged before the search began, because a quorum has shown the same version since, unless the key arrives
+ * later (`../feed/arrival-log.ts`).
  */
 
 import { addTo } from '../../../cluster/bytes/add-to.js';
@@ -69,7 +70,7 @@ class Verification {
     const results = await this.#digestRound(request, bodies);
     let [documents, held] = [0, 0];
     for (const [target, { head, items }] of results) {
-      attempt.keepToken(target, head.token);
+      attempt.noteOpened(target, head);
       attempt.parts.paths['key without a sure version'] += items.length;
       this.#addKeys(items);
       documents += head.documents;

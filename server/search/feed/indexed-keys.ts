@@ -5,6 +5,7 @@ import { documentOf, IndexingFailure } from '../documents/document.js';
 import { DocumentIndex } from '../index/document-index.js';
 import { DEADLINE_BYTES, KEY_ENTRY_BYTES } from '../limits.js';
 import type { Work } from '../work.js';
+import { ArrivalLog } from './arrival-log.js';
 import { DeadlineHeap } from './deadline-heap.js';
 import type { KeyReading } from './key-reading.js';
 import { type EntryState, type KeyEntry, VersionTable } from './version-table.js';
@@ -14,6 +15,7 @@ export const UNREADABLE_VERSION = 0;
 export class IndexedKeys {
   readonly index: DocumentIndex;
   readonly versions: VersionTable;
+  readonly arrivals: ArrivalLog;
   readonly deadlines = new DeadlineHeap<KeyEntry>();
   /** See `KeyReading.isUnsure`. */
   readonly unsure = new Set<KeyEntry>();
@@ -30,6 +32,7 @@ export class IndexedKeys {
   ) {
     this.index = new DocumentIndex(definition, { seed });
     this.versions = new VersionTable(shardCount);
+    this.arrivals = new ArrivalLog(seed);
   }
 
   get bytes(): number {
@@ -69,6 +72,8 @@ export class IndexedKeys {
     }
     if (known?.state === 'document' && state !== 'document') this.index.delete(key);
     const entry = known ?? this.versions.add(shard, key);
+    const hadNoVersion = known === undefined || known.version === UNREADABLE_VERSION;
+    if (hadNoVersion || (reading.isLarge && entry.version !== version)) this.arrivals.add(entry);
     entry.documentVersion = documentVersion;
     entry.epoch = epoch;
     this.versions.update(entry, version, state);

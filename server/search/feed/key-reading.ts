@@ -25,6 +25,8 @@ export interface KeyReading {
   readonly document: StoredDocument | undefined;
   /** Whether only a read through the key's leader can tell its value, even if all replicas agree. */
   readonly isUnsure: boolean;
+  /** Whether the version covers element rows, of which it omits the deleted ones. */
+  readonly isLarge?: true;
   /** The reading holds between these deadlines. */
   readonly deadlines: Pick<Deadlines, 'lastMs' | 'nextMs'>;
 }
@@ -114,7 +116,7 @@ function readLarge(
   const exists = elements.length > 0 || other !== null;
   const document = exists ? largeDocument(definition, key, elements, deadlines.nextMs) : undefined;
   const isUnsure = mustBeAbsorbed(header, held);
-  return { version: mixed(version, document === undefined ? 1 : document.version), document, isUnsure, deadlines };
+  return { version: mixed(version, document?.version ?? 1), document, isUnsure, isLarge: true, deadlines };
 }
 
 export function visibleElement(

@@ -8,11 +8,16 @@ import { defined, type SearchChecker } from './checker.js';
 import type { Model, States } from './model.js';
 import { parsedState } from './oracle.js';
 import { drawSchema, drawSearch, FIELD_NAMES, INDEX } from './random-requests.js';
-import { drawCreation, drawWrites, type Write } from './random-writes.js';
+import { deletionOf, drawCreation, drawWrites, type Write } from './random-writes.js';
 import { fieldsOf, type State, withFields } from './values.js';
 
 const THINK_US_MAX = 2_500;
 const HOT_KEYS = 4;
+const FLICKERS = 3;
+const COUNTS: readonly Command[] = [
+  ['FT.INFO', INDEX],
+  ['FT.SEARCH', INDEX, '*', 'NOCONTENT'],
+];
 const IN_DOUBT = /^INDOUBT |may still persist/;
 const OPERATIONS = ['replace', 'delete documents', 'flush', 'swap'] as const;
 
@@ -75,6 +80,27 @@ export class SearchClients {
     });
   }
 
+  /** Creates and deletes a key, and counts the documents at `searcher`, which receives the writes `us` later. */
+  flicker(writer: Machine, searcher: Machine, key: string, us: number): Promise<void> {
+    const { checker, model, stage } = this;
+    const { random } = stage;
+    return this.#withClient([writer], (client) =>
+      this.#withClient([searcher], async (reader) => {
+        for (let left = FLICKERS; left > 0; left--) {
+          const endUs = stage.nowUs + 1.5 * us;
+          for (const write of [drawCreation(random, checker.schema.type, key), deletionOf(key)]) {
+            await stage.sleep(random.between(us / 8, us / 4));
+            if (model.isFree(key)) await this.#send(client, [write]);
+          }
+          while (stage.nowUs < endUs) {
+            const { isLost } = await this.#check(reader, random.pick(COUNTS));
+            if (isLost) return;
+          }
+        }
+      }),
+    );
+  }
+
   search(machines: readonly Machine[], count: number): Promise<void> {
     const { checker, stage } = this;
     const { random } = stage;
@@ -83,9 +109,7 @@ export class SearchClients {
         await stage.sleep(random.below(THINK_US_MAX));
         const { schema } = checker;
         const command = random.chance(0.12) ? ['FT.INFO', INDEX] : ['FT.SEARCH', INDEX, ...drawSearch(random, schema)];
-        const reply = await client.call(...command);
-        if (reply.isLost) return;
-        checker.add(reply, schema, reply.error && this.errorViolation(reply));
+        if ((await this.#check(client, command)).isLost) return;
       }
     });
   }
@@ -205,6 +229,13 @@ export class SearchClients {
     for (const end of ends) end(isDone ? 'ok' : 'unknown');
     if (command[0] === 'FLUSHALL') for (const key of model.keys) this.#swapped.set(key, isDone ? [undefined] : 'any');
     return isDone;
+  }
+
+  async #check(client: Client, command: Command): Promise<Reply> {
+    const { schema } = this.checker;
+    const reply = await client.call(...command);
+    if (!reply.isLost) this.checker.add(reply, schema, reply.error && this.errorViolation(reply));
+    return reply;
   }
 
   async #send(client: Client, writes: readonly Write[]): Promise<Reply> {

@@ -1,63 +1,19 @@
 /** What a search costs, and how it treats replicas that are slow, down or behind. */
 import test, { type ExecutionContext } from 'ava';
-import type { Target } from '../../../../cluster/placement/target.js';
 import { HintedHandoff } from '../../../../cluster/repair/handoff/hinted-handoff.js';
 import type { Partition } from '../../../../cluster/ring/slots.js';
 import { Peer } from '../../../../cluster/wire/peer.js';
 import { QUERY_KIND } from '../../../../cluster/wire/queries.js';
-import { Attempt } from '../../../../server/search/coordination/attempt.js';
-import type { Coordinator } from '../../../../server/search/coordination/coordinator.js';
 import { DocumentReads } from '../../../../server/search/coordination/document-reads.js';
 import { LocalSteps } from '../../../../server/search/coordination/local-steps.js';
-import type { StepName } from '../../../../server/search/coordination/messages.js';
-import type { Machine } from '../../machine.js';
 import { Prng } from '../../prng.js';
 import { ROW } from '../../small-cluster.js';
 import { stubMethod } from '../../stub-method.js';
-import { type Client, type Command, itemsOf } from '../client.js';
-import type { Configuration } from '../configuration.js';
-import { onHealthyCluster } from '../healthy-cluster.js';
+import { itemsOf } from '../client.js';
 import type { Stage } from '../stage.js';
+import { beforeFirst, COUNT, DOCUMENTS, loseQueries, type Scene, SEARCH, totalOf, withIndex } from './scene.js';
 
-const DOCUMENTS = 60;
 const PARTITIONS = Array.from({ length: 8 }, (_, at) => at as Partition);
-const SEARCH = ['FT.SEARCH', 'idx', '@state:{new}', 'SORTBY', 'n', 'LIMIT', 0, 3];
-const COUNT = ['FT.SEARCH', 'idx', '@state:{new}', 'LIMIT', 0, 0];
-
-interface Scene {
-  readonly stage: Stage;
-  readonly machines: readonly Machine[];
-  /** At the first machine. */
-  readonly client: Client;
-  readonly coordinator: Coordinator;
-  readonly inProgress: () => number;
-}
-
-function withIndex(
-  nodes: number,
-  play: (scene: Scene) => Promise<unknown>,
-  others: Partial<Configuration> = {},
-  count = DOCUMENTS,
-) {
-  const prepared = async (stage: Stage): Promise<unknown> => {
-    const { machines } = stage.cluster.small;
-    const coordinators = () => machines.flatMap((at) => stage.cluster.serverOn(at)?.server.search.coordinator ?? []);
-    stage.checksErrors = false;
-    const client = await stage.connect([machines[0]]);
-    await client.call('FT.CREATE', 'idx', 'PREFIX', 1, 'doc:', 'SCHEMA', 'state', 'TAG', 'n', 'NUMERIC');
-    await client.pipeline(Array.from({ length: count }, (_, n) => ['HSET', `doc:${n}`, 'state', 'new', 'n', n]));
-    await stage.sleep(50_000);
-    await client.call(...COUNT);
-    const inProgress = (): number => coordinators().reduce((sum, each) => sum + each.inProgress, 0);
-    return play({ stage, machines, client, coordinator: coordinators()[0], inProgress });
-  };
-  return onHealthyCluster(nodes, 1, prepared, { ...ROW, durability: 'log' }, {}, { partitionCount: 32, ...others });
-}
-
-async function totalOf(client: Client, command: Command = SEARCH): Promise<unknown> {
-  const { error, value } = await client.call(...command);
-  return error ?? itemsOf(value)[0];
-}
 
 /** Returns the list to which the steps that nodes send are added. */
 function recordSteps(t: ExecutionContext): { readonly peer: Peer; readonly body: Buffer }[] {
@@ -68,26 +24,6 @@ function recordSteps(t: ExecutionContext): { readonly peer: Peer; readonly body:
     query.call(this, handler, body);
   });
   return steps;
-}
-
-function loseQueries(t: ExecutionContext, isLost: (peer: Peer, body: Buffer) => boolean): void {
-  const { query } = Peer.prototype;
-  stubMethod(t, Peer.prototype, 'query', function (this: Peer, handler, body) {
-    if (!isLost(this, body)) query.call(this, handler, body);
-  });
-}
-
-/** Holds back the first round of this step until `action` has ended. */
-function beforeFirst(t: ExecutionContext, step: StepName, action: (targets: Target[]) => Promise<unknown>): void {
-  const { round } = Attempt.prototype;
-  let isPending = true;
-  stubMethod(t, Attempt.prototype, 'round', async function (this: Attempt, ...args) {
-    if (isPending && args[0] === step) {
-      isPending = false;
-      await action([...args[2].keys()]);
-    }
-    return Reflect.apply(round, this, args);
-  });
 }
 
 function delayEvaluations(t: ExecutionContext, stage: Stage, us: number): void {
@@ -229,7 +165,7 @@ test.serial('a search needs a quorum of its own keyspaces only, and fails withou
     machines[2].crash('process');
     t.is(await totalOf(client), 'CLUSTERDOWN 1 of 2 required replicas answered the read');
   };
-  await withIndex(3, play, { unreplicatedPrefixes: ['cache:'] });
+  await withIndex(3, play, { unreplicatedPrefixes: ['cache:'], cacheKeyspace: { ...ROW, prefix: 'all:', r: 3, w: 1 } });
 });
 
 test.serial('a search fails if the only replica of its page dies before that is read', async (t) => {

@@ -51,6 +51,22 @@ async function lag(clients: SearchClients): Promise<void> {
   await stage.sleep(network.stalledForUs(leader.host, victim.host));
 }
 
+/** A node receives each write of a leader some time after the reply, and so passes through states that are over. */
+async function trail(clients: SearchClients): Promise<void> {
+  const { stage, model } = clients;
+  const { random, cluster } = stage;
+  const { machines, network } = cluster.small.cluster;
+  const key = random.pick(model.keys);
+  const leader = stage.leaderOf(key) ?? machines[0];
+  const lagUs = random.pick([8_000, 12_000]);
+  for (const victim of machines.filter((machine) => machine !== leader)) {
+    network.setLag(leader.host, victim.host, lagUs);
+    await clients.flicker(leader, victim, key, lagUs);
+    network.setLag(leader.host, victim.host, 0);
+  }
+  await clients.burst();
+}
+
 /** A node responds at once, but takes long to index its backlog. */
 async function backlog({ stage, burst }: SearchClients): Promise<void> {
   const { random, cluster } = stage;
@@ -181,6 +197,8 @@ export const HEALTHY_EVENTS: readonly SearchEvent[] = [
   lag,
   lag,
   lag,
+  trail,
+  trail,
   operation,
   operation,
 ];

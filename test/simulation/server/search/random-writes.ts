@@ -107,7 +107,8 @@ const appendTag: Draw = ({ key }) =>
     typeof tags === 'object' ? { ...rest, tags: [...tags, 'grey'] } : rest,
   );
 
-const del: Draw = ({ key }) => onKey(['DEL', key], key, () => undefined);
+export const deletionOf = (key: string): Write => onKey(['DEL', key], key, () => undefined);
+const del: Draw = ({ key }) => deletionOf(key);
 const setString: Draw = ({ key }) => onKey(['SET', key, 'text'], key, () => ({ type: 'string' }));
 const persist: Draw = ({ key }) => onKey(['PERSIST', key], key, (state) => state && { ...state, expiresMs: undefined });
 

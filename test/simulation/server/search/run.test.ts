@@ -2,6 +2,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { Attempt } from '../../../../server/search/coordination/attempt.js';
 import type { ResultOf } from '../../../../server/search/coordination/messages.js';
+import { ArrivalLog } from '../../../../server/search/feed/arrival-log.js';
 import { DeadlineHeap } from '../../../../server/search/feed/deadline-heap.js';
 import { DocumentIndex } from '../../../../server/search/index/document-index.js';
 import { byMode, SEED } from '../../../run-mode.js';
@@ -48,6 +49,11 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
         return results;
       });
     },
+  },
+  'a trusted late arrival': {
+    expected,
+    firstSeed: 17,
+    plant: (t) => stubMethod(t, ArrivalLog.prototype, 'add', () => undefined),
   },
   'a missed removal': {
     expected,

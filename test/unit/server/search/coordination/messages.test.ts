@@ -25,8 +25,8 @@ const COMMON = {
 const HEADER = '01000000 69 01000000 64 0700000000000000 01000000 01000000 2a';
 const STATISTICS = { documents: 2, length: 3, frequencies: new Map([['a', 1]]) };
 const STATISTICS_BYTES = '0200000000000000 0300000000000000 01000000 01000000 61 0100000000000000';
-const SELECTION = { evaluated: [5], excluded: ['k'] };
-const SELECTION_BYTES = '01000000 05000000 01000000 01000000 6b';
+const SELECTION = { evaluated: [5], excluded: ['k'], since: 8 };
+const SELECTION_BYTES = '01000000 05000000 01000000 01000000 6b 0800000000000000';
 const HIT = { key: 'k', version: 1, writtenAt: 2, score: 1, sortValue: undefined, distances: [] };
 const HIT_BYTES = '01000000 6b 01000000 0200000000000000 000000000000f03f';
 
@@ -41,8 +41,11 @@ const EXAMPLES: { readonly [N in StepName]: Example<N> } = {
   open: {
     step: { ...COMMON, name: 'open', body: { held: [1, 2], compared: [2], evaluated: [] } },
     query: `01 ${HEADER} 02000000 01000000 02000000 01000000 02000000 00000000`,
-    result: { head: { token: 7, documents: 9, digests: [{ count: 1, sum: 2 }], statistics: STATISTICS }, items: ['k'] },
-    piece: `0700000000000000 0900000000000000 01000000 01000000 02000000 01 ${STATISTICS_BYTES} 01000000 6b`,
+    result: {
+      head: { token: 7, mark: 8, documents: 9, digests: [{ count: 1, sum: 2 }], statistics: STATISTICS },
+      items: ['k'],
+    },
+    piece: `0700000000000000 0800000000000000 0900000000000000 01000000 01000000 02000000 01 ${STATISTICS_BYTES} 01000000 6b`,
   },
   examine: {
     step: { ...COMMON, name: 'examine', body: { split: [], listed: [{ shard: 1, depth: 2, prefix: 3 }] } },
@@ -53,17 +56,17 @@ const EXAMPLES: { readonly [N in StepName]: Example<N> } = {
   measure: {
     step: { ...COMMON, name: 'measure', body: SELECTION },
     query: `03 ${HEADER} ${SELECTION_BYTES}`,
-    result: { head: { documents: 2, failures: 1, statistics: undefined }, items: [] },
-    piece: '0200000000000000 0100000000000000 00',
+    result: { head: { documents: 2, failures: 1, statistics: undefined, arrived: ['a'] }, items: [] },
+    piece: '0200000000000000 0100000000000000 00 01000000 01000000 61',
   },
   evaluate: {
     step: { ...COMMON, name: 'evaluate', body: { ...SELECTION, statistics: STATISTICS, count: 10 } },
     query: `04 ${HEADER} ${SELECTION_BYTES} ${STATISTICS_BYTES} 0a000000`,
     result: {
-      head: { total: 3 },
+      head: { total: 3, arrived: [] },
       items: [HIT, { ...HIT, sortValue: 2 }, { ...HIT, sortValue: 's', distances: [0.5] }],
     },
-    piece: `0300000000000000 ${HIT_BYTES} 00 0000 ${HIT_BYTES} 01 0000000000000040 0000
+    piece: `0300000000000000 00000000 ${HIT_BYTES} 00 0000 ${HIT_BYTES} 01 0000000000000040 0000
       ${HIT_BYTES} 02 01000000 73 0100 000000000000e03f`,
   },
 };
@@ -100,7 +103,7 @@ test('a long result travels in pieces of bounded size, and counts against the me
     sortValue: 's'.repeat(at),
   }));
   const pieces = (): (() => Buffer) => {
-    const next = piecesOf('evaluate', { head: { total: 300 }, items }, 1, 1_000);
+    const next = piecesOf('evaluate', { head: { total: 300, arrived: [] }, items }, 1, 1_000);
     return () => {
       const bytes = encode(RESPONSE, next());
       t.true(bytes.length < 1_500);

@@ -1,5 +1,6 @@
 /** Compares the data structures of the feed with simple models. */
 import test from 'ava';
+import { ArrivalLog } from '../../../../../server/search/feed/arrival-log.js';
 import { DeadlineHeap } from '../../../../../server/search/feed/deadline-heap.js';
 import { hashOfKey, mixed } from '../../../../../server/search/feed/hashing.js';
 import { PrefixTable } from '../../../../../server/search/feed/prefix-table.js';
@@ -11,6 +12,7 @@ import {
   VersionTable,
   wholeShard,
 } from '../../../../../server/search/feed/version-table.js';
+import { ARRIVAL_BYTES, ARRIVAL_LOG_BYTES } from '../../../../../server/search/limits.js';
 import { byMode, SEED } from '../../../../run-mode.js';
 import { Prng } from '../../../../simulation/prng.js';
 
@@ -98,4 +100,20 @@ test('a prefix table visits each owner of a matching prefix once', (t) => {
       [...owners.keys()].filter((at) => owners[at].some((prefix) => key.startsWith(prefix))),
     );
   }
+});
+
+test('an arrival log returns all keys since a recent mark, and never a part of them', (t) => {
+  const log = new ArrivalLog(SEED);
+  const arrival = { key: 'k'.repeat(1_000), shard: 0 };
+  const kept = Math.floor(ARRIVAL_LOG_BYTES / (ARRIVAL_BYTES + arrival.key.length));
+  const marks: number[] = [];
+  for (let left = 3 * kept; left > 0; left--) {
+    marks.push(log.mark());
+    log.add(arrival);
+  }
+  for (const count of [1, kept]) t.is(log.since(marks[marks.length - count])?.length, count);
+  t.deepEqual([log.since(marks[0]), new ArrivalLog(SEED + 1).since(log.mark())], [undefined, undefined]);
+  const last = log.mark();
+  for (let left = 3 * kept; left > 0; left--) log.add(arrival);
+  t.deepEqual([log.since(last), log.since(log.mark())], [undefined, []]);
 });

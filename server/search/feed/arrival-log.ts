@@ -1,0 +1,64 @@
+/**
+ * HOT PATH. The latest *arrivals* of an index: keys that it did not have, and large hashes that have changed.
+ *
+ * Deleted keys and fields have no version. A replica that lacks both a write and its deletion therefore agrees with the
+ * others, until the write arrives. So a comparison proves nothing about later arrivals.
+ */
+
+import { ARRIVAL_BYTES, ARRIVAL_LOG_BYTES } from '../limits.js';
+
+interface Arrival {
+  readonly key: string;
+  readonly shard: number;
+}
+
+const POSITIONS_PER_SEED = 2 ** 20;
+
+export class ArrivalLog {
+  /** Positions count bytes. `#newer` begins at `#middle`. */
+  #end: number;
+  #middle: number;
+  #older: Arrival[] = [];
+  #newer: Arrival[] = [];
+  #lastMark = Number.NEGATIVE_INFINITY;
+
+  /** `seed` has 32 bits, and makes it unlikely that a mark of another log is valid here. */
+  constructor(seed: number) {
+    this.#end = this.#middle = 1 + seed * POSITIONS_PER_SEED;
+  }
+
+  /** Returns the current position, which is never 0. */
+  mark(): number {
+    this.#lastMark = this.#end;
+    return this.#end;
+  }
+
+  add(arrival: Arrival): void {
+    this.#end += bytesOf(arrival);
+    if (this.#end - this.#lastMark > 2 * ARRIVAL_LOG_BYTES) {
+      this.#older.length = this.#newer.length = 0;
+      this.#middle = this.#end;
+      return;
+    }
+    this.#newer.push(arrival);
+    if (this.#end - this.#middle < ARRIVAL_LOG_BYTES) return;
+    [this.#older, this.#newer, this.#middle] = [this.#newer, [], this.#end];
+  }
+
+  /** Undefined if the log does not reach back to the mark. */
+  since(mark: number): Arrival[] | undefined {
+    const arrivals: Arrival[] = [];
+    let position = this.#end;
+    for (const part of [this.#newer, this.#older]) {
+      for (let at = part.length - 1; at >= 0 && position > mark; at--) {
+        arrivals.push(part[at]);
+        position -= bytesOf(part[at]);
+      }
+    }
+    return position === mark ? arrivals : undefined;
+  }
+}
+
+function bytesOf({ key }: Arrival): number {
+  return ARRIVAL_BYTES + key.length;
+}
