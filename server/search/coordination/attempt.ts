@@ -43,6 +43,7 @@ export interface AttemptOwner {
 
 export class Attempt {
   readonly #opened = new Map<Target, Pick<HeadOf<'open'>, 'token' | 'mark'>>();
+  #removedUpTo = 0;
 
   constructor(
     readonly parts: AttemptParts,
@@ -80,12 +81,13 @@ export class Attempt {
   }
 
   /** Later steps refer to the token and the mark that the node has given first. */
-  noteOpened(target: Target, { token, mark }: HeadOf<'open'>): void {
+  noteOpened(target: Target, { token, mark, removedUpTo }: HeadOf<'open'>): void {
+    this.#removedUpTo = Math.max(this.#removedUpTo, removedUpTo);
     this.#opened.set(target, { token, mark });
   }
 
   selectionOf(target: Target, evaluated: readonly number[], excluded: readonly string[]): Selection {
-    return { evaluated, excluded, since: this.#opened.get(target)?.mark ?? 0 };
+    return { evaluated, excluded, since: this.#opened.get(target)?.mark ?? 0, removedUpTo: this.#removedUpTo };
   }
 
   /** The bodies of a step for the evaluators. */

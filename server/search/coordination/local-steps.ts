@@ -78,11 +78,13 @@ export class LocalSteps {
     const documents = held.reduce((sum, shard) => sum + local.versions.digest(wholeShard(shard)).count, 0);
     const answered = new Set(unsure.length === 0 ? [] : [...held, ...compared]);
     const items = unsure.filter(({ shard }) => answered.has(shard)).map(({ key }) => key);
+    const { arrivals } = local.feed.keys;
+    const { removedUpTo } = arrivals;
     // A replica that is a quorum by itself has every acknowledged write.
-    const mark = compared.length === 0 || evaluated.length === 0 ? 0 : local.feed.keys.arrivals.mark();
-    const { scope } = this.#select(local, { evaluated, excluded: [], since: 0 });
+    const mark = compared.length === 0 || evaluated.length === 0 ? 0 : arrivals.mark();
+    const { scope } = this.#select(local, { evaluated, excluded: [], since: 0, removedUpTo });
     const statistics = yield* statisticsIn(local, evaluated.length === 0 ? undefined : request, scope);
-    return { head: { token, mark, documents, digests, statistics }, items };
+    return { head: { token, mark, removedUpTo, documents, digests, statistics }, items };
   }
 
   *#examine({ task, local }: Context, { body: { split, listed } }: Step<'examine'>): Work<ResultOf<'examine'>> {
@@ -152,7 +154,10 @@ export class LocalSteps {
     if (missing.length > 0) throw new Declined([...new Set(missing)]);
   }
 
-  #select(local: LocalIndex, { evaluated, excluded, since }: Selection): { scope: Scope; arrived: string[] } {
+  #select(
+    local: LocalIndex,
+    { evaluated, excluded, since, removedUpTo }: Selection,
+  ): { scope: Scope; arrived: string[] } {
     this.#requireServed(local, evaluated);
     const arrivals = since === 0 ? [] : local.feed.keys.arrivals.since(since);
     if (arrivals === undefined) throw new Declined();
@@ -160,8 +165,8 @@ export class LocalSteps {
     for (const shard of evaluated) shards[shard] = 1;
     const leftOut = new Set(excluded);
     const arrived: string[] = [];
-    for (const { key, shard } of arrivals) {
-      if (shards[shard] !== 1 || leftOut.has(key)) continue;
+    for (const { key, shard, writtenAt } of arrivals) {
+      if (shards[shard] !== 1 || writtenAt > removedUpTo || leftOut.has(key)) continue;
       leftOut.add(key);
       arrived.push(key);
     }

@@ -30,6 +30,8 @@ export interface Selection {
   readonly excluded: readonly string[];
   /** The mark that `open` has returned. Later arrivals are left out too, and reported as `arrived`. 0 keeps them. */
   readonly since: number;
+  /** The highest that `open` has returned on any node. Arrivals that were written later are kept. */
+  readonly removedUpTo: number;
 }
 
 export interface ListedKey {
@@ -48,6 +50,7 @@ interface StepTypes {
     head: {
       token: number;
       mark: number;
+      removedUpTo: number;
       documents: number;
       digests: readonly Digest[];
       statistics: Statistics | undefined;
@@ -96,7 +99,7 @@ const RANGES = listOf(fieldsOf<Range>({ shard: U32, depth: U8, prefix: U32 }));
 const DIGESTS = listOf(fieldsOf<Digest>({ count: U32, sum: U32 }));
 const STATISTICS = fieldsOf<Statistics>({ documents: U64, length: U64, frequencies: mapOf(TEXT, U64) });
 const KEYS = listOf(TEXT);
-const SELECTION = { evaluated: SHARDS, excluded: KEYS, since: U64 };
+const SELECTION = { evaluated: SHARDS, excluded: KEYS, since: U64, removedUpTo: U64 };
 const SORT_VALUE = { none: 0, number: 1, text: 2 } as const;
 
 const NO_ITEM: Codec<never> = {
@@ -131,6 +134,7 @@ export const STEPS: { readonly [N in StepName]: StepRow<N> } = {
     head: fieldsOf<HeadOf<'open'>>({
       token: U64,
       mark: U64,
+      removedUpTo: U64,
       documents: U64,
       digests: DIGESTS,
       statistics: maybe(STATISTICS),

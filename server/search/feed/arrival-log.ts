@@ -2,7 +2,8 @@
  * HOT PATH. The latest *arrivals* of an index: keys that it did not have, and large hashes that have changed.
  *
  * Deleted keys and fields have no version. A replica that lacks both a write and its deletion therefore agrees with the
- * others, until the write arrives. So a comparison proves nothing about later arrivals.
+ * others, until the write arrives. So a comparison proves nothing about a later arrival, unless that was written after
+ * all removals that the others have.
  */
 
 import { ARRIVAL_BYTES, ARRIVAL_LOG_BYTES } from '../limits.js';
@@ -10,11 +11,15 @@ import { ARRIVAL_BYTES, ARRIVAL_LOG_BYTES } from '../limits.js';
 interface Arrival {
   readonly key: string;
   readonly shard: number;
+  /** The counter of a new key's write. 0 if the key may hold older writes too. */
+  readonly writtenAt: number;
 }
 
 const POSITIONS_PER_SEED = 2 ** 20;
 
 export class ArrivalLog {
+  /** No write by which this replica has lost a key of the index has a higher counter. */
+  removedUpTo = 0;
   /** Positions count bytes. `#newer` begins at `#middle`. */
   #end: number;
   #middle: number;

@@ -62,6 +62,7 @@ export class IndexFeed {
   /** From now on, every change of a covered key must be marked. */
   start(): void {
     const { replica } = this.deps.node;
+    this.#indexer.noteRemovals();
     for (let partition = 0 as Partition; partition < this.#states.length; partition++) {
       if (replica.counts.hasNoLiveKeys(this.registered.db, partition)) this.#setState(partition, INDEXED);
       else this.#queueScan(partition);

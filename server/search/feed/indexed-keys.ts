@@ -72,8 +72,9 @@ export class IndexedKeys {
     }
     if (known?.state === 'document' && state !== 'document') this.index.delete(key);
     const entry = known ?? this.versions.add(shard, key);
-    const hadNoVersion = known === undefined || known.version === UNREADABLE_VERSION;
-    if (hadNoVersion || (reading.isLarge && entry.version !== version)) this.arrivals.add(entry);
+    if (known === undefined) this.arrivals.add({ key, shard, writtenAt: stored?.writtenAt ?? 0 });
+    else if (known.version !== version && (reading.isLarge || known.version === UNREADABLE_VERSION))
+      this.arrivals.add({ key, shard, writtenAt: 0 });
     entry.documentVersion = documentVersion;
     entry.epoch = epoch;
     this.versions.update(entry, version, state);

@@ -26,7 +26,7 @@ import { CANCELLED, type WorkScheduler } from './work-scheduler.js';
 
 /** What all indexes of a node share. */
 export interface FeedDependencies {
-  readonly node: Pick<ClusterNode, 'replica' | 'keyspaces' | 'clock' | 'routes' | 'strict'>;
+  readonly node: Pick<ClusterNode, 'replica' | 'keyspaces' | 'clock' | 'hybridClock' | 'routes' | 'strict'>;
   readonly shards: Shards;
   readonly scheduler: WorkScheduler;
   readonly timers: Timers;
@@ -84,6 +84,12 @@ export class Indexer {
   /** Call before scanning the partition. */
   beginEpoch(partition: Partition): void {
     this.#epochs[partition]++;
+    this.noteRemovals();
+  }
+
+  /** Call if any of the replica's writes so far may have removed a key. */
+  noteRemovals(): void {
+    this.keys.arrivals.removedUpTo = this.deps.node.hybridClock.highWatermark;
   }
 
   /** Removes the keys that a complete scan has not found. */
@@ -104,6 +110,7 @@ export class Indexer {
       const reading = read.attempt();
       const shard = this.deps.shards.of(address);
       const epoch = this.#epochs[address.partition];
+      if (typeof reading === 'object' && reading.version === undefined) this.noteRemovals();
       if (reading === 'unreadable') this.keys.markUnreadable(address.key, shard, clock.nowMs() + FEED_RETRY_MS, epoch);
       else if (reading !== undefined) yield* this.keys.update(address.key, shard, reading, epoch);
       else if (waiting.push(read) === FETCHED_KEYS_MAX) break;

@@ -91,17 +91,21 @@ test.serial('DD keeps a string that has replaced a document', async (t) => {
   });
 });
 
-test.serial('a key that arrives during the search is counted once', async (t) => {
-  await withIndex(3, async (scene) => {
-    const { client, coordinator, machines, stage } = scene;
-    const deliver = await withheld(t, scene, ['HSET', remoteKey(scene), 'state', 'new']);
-    beforeFirst(t, 'examine', deliver);
-    t.is(await totalOf(client, COUNT), DOCUMENTS + 1);
-    beforeFirst(t, 'evaluate', () => stage.callAt(machines[0], ['HSET', 'doc:y', 'state', 'new']));
-    t.is(await totalOf(client), DOCUMENTS + 2);
-    t.is(coordinator.paths['key arrived late'], 2);
-  });
-});
+test.serial(
+  'a key that arrives during the search is counted once, and read only if a removal has followed it',
+  async (t) => {
+    await withIndex(3, async (scene) => {
+      const { client, coordinator, machines, stage } = scene;
+      const deliver = await withheld(t, scene, ['HSET', remoteKey(scene), 'state', 'new']);
+      await client.call('DEL', 'doc:1');
+      beforeFirst(t, 'examine', deliver);
+      t.is(await totalOf(client, COUNT), DOCUMENTS);
+      beforeFirst(t, 'evaluate', () => stage.callAt(machines[0], ['HSET', 'doc:y', 'state', 'new']));
+      t.is(await totalOf(client), DOCUMENTS + 1);
+      t.is(coordinator.paths['key arrived late'], 1);
+    });
+  },
+);
 
 test.serial('a differing hash with too many fields to return fails no search that does not return it', async (t) => {
   await withIndex(3, async (scene) => {

@@ -25,8 +25,8 @@ const COMMON = {
 const HEADER = '01000000 69 01000000 64 0700000000000000 01000000 01000000 2a';
 const STATISTICS = { documents: 2, length: 3, frequencies: new Map([['a', 1]]) };
 const STATISTICS_BYTES = '0200000000000000 0300000000000000 01000000 01000000 61 0100000000000000';
-const SELECTION = { evaluated: [5], excluded: ['k'], since: 8 };
-const SELECTION_BYTES = '01000000 05000000 01000000 01000000 6b 0800000000000000';
+const SELECTION = { evaluated: [5], excluded: ['k'], since: 8, removedUpTo: 6 };
+const SELECTION_BYTES = '01000000 05000000 01000000 01000000 6b 0800000000000000 0600000000000000';
 const HIT = { key: 'k', version: 1, writtenAt: 2, score: 1, sortValue: undefined, distances: [] };
 const HIT_BYTES = '01000000 6b 01000000 0200000000000000 000000000000f03f';
 
@@ -42,10 +42,17 @@ const EXAMPLES: { readonly [N in StepName]: Example<N> } = {
     step: { ...COMMON, name: 'open', body: { held: [1, 2], compared: [2], evaluated: [] } },
     query: `01 ${HEADER} 02000000 01000000 02000000 01000000 02000000 00000000`,
     result: {
-      head: { token: 7, mark: 8, documents: 9, digests: [{ count: 1, sum: 2 }], statistics: STATISTICS },
+      head: {
+        token: 7,
+        mark: 8,
+        removedUpTo: 6,
+        documents: 9,
+        digests: [{ count: 1, sum: 2 }],
+        statistics: STATISTICS,
+      },
       items: ['k'],
     },
-    piece: `0700000000000000 0800000000000000 0900000000000000 01000000 01000000 02000000 01 ${STATISTICS_BYTES} 01000000 6b`,
+    piece: `0700000000000000 0800000000000000 0600000000000000 0900000000000000 01000000 01000000 02000000 01 ${STATISTICS_BYTES} 01000000 6b`,
   },
   examine: {
     step: { ...COMMON, name: 'examine', body: { split: [], listed: [{ shard: 1, depth: 2, prefix: 3 }] } },

@@ -104,7 +104,7 @@ test('a prefix table visits each owner of a matching prefix once', (t) => {
 
 test('an arrival log returns all keys since a recent mark, and never a part of them', (t) => {
   const log = new ArrivalLog(SEED);
-  const arrival = { key: 'k'.repeat(1_000), shard: 0 };
+  const arrival = { key: 'k'.repeat(1_000), shard: 0, writtenAt: 1 };
   const kept = Math.floor(ARRIVAL_LOG_BYTES / (ARRIVAL_BYTES + arrival.key.length));
   const marks: number[] = [];
   for (let left = 3 * kept; left > 0; left--) {
