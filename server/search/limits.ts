@@ -58,9 +58,9 @@ export const REMOVALS_PER_STEP = 256;
 /** The dirty keys of one index, each counted as `DIRTY_KEY_BYTES` longer. Beyond it, partitions are scanned again. */
 export const DIRTY_BYTES_MAX = 32 * 1024 * 1024;
 export const DIRTY_KEY_BYTES = 140;
-/** An `ArrivalLog` keeps once or twice this much. Each key counts as `ARRIVAL_BYTES` longer. */
-export const ARRIVAL_LOG_BYTES = 2 * 1024 * 1024;
-export const ARRIVAL_BYTES = 160;
+/** A node's `ArrivalLog` keeps once or twice this much. Each key counts as `ARRIVAL_BYTES` longer. */
+export const ARRIVAL_LOG_BYTES = 8 * 1024 * 1024;
+export const ARRIVAL_BYTES = 80;
 /** Concurrent scans of the store, for all indexes together. */
 export const SCANS_MAX = 4;
 /** A round or a scan reads this many keys from the store at once. */

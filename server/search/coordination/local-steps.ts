@@ -11,7 +11,7 @@ import type { SearchRequest } from '../query/request.js';
 import type { RegisteredIndex } from '../registry/index-registry.js';
 import type { Work } from '../work.js';
 import { Declined } from './interruption.js';
-import { ITEM_BYTES, ITEMS_PER_YIELD } from './limits.js';
+import { EXCLUDED_BYTES_MAX, ITEM_BYTES, ITEMS_PER_YIELD } from './limits.js';
 import { type BodyOf, type ListedKey, type ResultOf, type Selection, STEPS, type StepName } from './messages.js';
 import type { Ownership } from './ownership.js';
 import type { Task } from './task.js';
@@ -78,10 +78,9 @@ export class LocalSteps {
     const documents = held.reduce((sum, shard) => sum + local.versions.digest(wholeShard(shard)).count, 0);
     const answered = new Set(unsure.length === 0 ? [] : [...held, ...compared]);
     const items = unsure.filter(({ shard }) => answered.has(shard)).map(({ key }) => key);
-    const { arrivals } = local.feed.keys;
-    const { removedUpTo } = arrivals;
+    const { removedUpTo } = local.feed.keys;
     // A replica that is a quorum by itself has every acknowledged write.
-    const mark = compared.length === 0 || evaluated.length === 0 ? 0 : arrivals.mark();
+    const mark = compared.length === 0 || evaluated.length === 0 ? 0 : this.indexes.arrivals.mark();
     const { scope } = this.#select(local, { evaluated, excluded: [], since: 0, removedUpTo });
     const statistics = yield* statisticsIn(local, evaluated.length === 0 ? undefined : request, scope);
     return { head: { token, mark, removedUpTo, documents, digests, statistics }, items };
@@ -159,14 +158,18 @@ export class LocalSteps {
     { evaluated, excluded, since, removedUpTo }: Selection,
   ): { scope: Scope; arrived: string[] } {
     this.#requireServed(local, evaluated);
-    const arrivals = since === 0 ? [] : local.feed.keys.arrivals.since(since);
+    const arrivals = since === 0 ? [] : this.indexes.arrivals.since(since);
     if (arrivals === undefined) throw new Declined();
     const shards = new Uint8Array(this.indexes.shards.count);
     for (const shard of evaluated) shards[shard] = 1;
     const leftOut = new Set(excluded);
     const arrived: string[] = [];
-    for (const { key, shard, writtenAt } of arrivals) {
-      if (shards[shard] !== 1 || writtenAt > removedUpTo || leftOut.has(key)) continue;
+    let bytes = 0;
+    for (const { indexId, key, shard, writtenAt } of arrivals) {
+      if (writtenAt > removedUpTo || indexId !== local.registered.id || shards[shard] !== 1 || leftOut.has(key))
+        continue;
+      bytes += ITEM_BYTES.hit + key.length;
+      if (bytes > EXCLUDED_BYTES_MAX) throw new Declined();
       leftOut.add(key);
       arrived.push(key);
     }

@@ -1,5 +1,5 @@
 /**
- * HOT PATH. The latest *arrivals* of an index: keys that it did not have, and large hashes that have changed.
+ * HOT PATH. The latest *arrivals* in a node's indexes: keys that they did not have, and large hashes that have changed.
  *
  * Deleted keys and fields have no version. A replica that lacks both a write and its deletion therefore agrees with the
  * others, until the write arrives. So a comparison proves nothing about a later arrival, unless that was written after
@@ -9,28 +9,20 @@
 import { ARRIVAL_BYTES, ARRIVAL_LOG_BYTES } from '../limits.js';
 
 interface Arrival {
+  readonly indexId: string;
   readonly key: string;
   readonly shard: number;
   /** The counter of a new key's write. 0 if the key may hold older writes too. */
   readonly writtenAt: number;
 }
 
-const POSITIONS_PER_SEED = 2 ** 20;
-
 export class ArrivalLog {
-  /** No write by which this replica has lost a key of the index has a higher counter. */
-  removedUpTo = 0;
   /** Positions count bytes. `#newer` begins at `#middle`. */
-  #end: number;
-  #middle: number;
+  #end = 1;
+  #middle = 1;
   #older: Arrival[] = [];
   #newer: Arrival[] = [];
   #lastMark = Number.NEGATIVE_INFINITY;
-
-  /** `seed` has 32 bits, and makes it unlikely that a mark of another log is valid here. */
-  constructor(seed: number) {
-    this.#end = this.#middle = 1 + seed * POSITIONS_PER_SEED;
-  }
 
   /** Returns the current position, which is never 0. */
   mark(): number {

@@ -52,7 +52,7 @@ export class IndexFeed {
     private readonly registered: RegisteredIndex,
     memory: MemoryListener,
   ) {
-    this.#indexer = new Indexer(deps, registered.definition, memory);
+    this.#indexer = new Indexer(deps, registered, memory);
     this.keys = this.#indexer.keys;
     this.#pause = new Pause(deps.timers);
     this.#states = new Uint8Array(deps.shards.partitionCount);

@@ -1,11 +1,11 @@
 /** HOT PATH. All that one index has derived from the replica's rows. */
 
-import type { IndexDefinition } from '../definition/definition.js';
 import { documentOf, IndexingFailure } from '../documents/document.js';
 import { DocumentIndex } from '../index/document-index.js';
 import { DEADLINE_BYTES, KEY_ENTRY_BYTES } from '../limits.js';
+import type { RegisteredIndex } from '../registry/index-registry.js';
 import type { Work } from '../work.js';
-import { ArrivalLog } from './arrival-log.js';
+import type { ArrivalLog } from './arrival-log.js';
 import { DeadlineHeap } from './deadline-heap.js';
 import type { KeyReading } from './key-reading.js';
 import { type EntryState, type KeyEntry, VersionTable } from './version-table.js';
@@ -15,7 +15,6 @@ export const UNREADABLE_VERSION = 0;
 export class IndexedKeys {
   readonly index: DocumentIndex;
   readonly versions: VersionTable;
-  readonly arrivals: ArrivalLog;
   readonly deadlines = new DeadlineHeap<KeyEntry>();
   /** See `KeyReading.isUnsure`. */
   readonly unsure = new Set<KeyEntry>();
@@ -23,16 +22,18 @@ export class IndexedKeys {
   readonly knownFields = new Map<string, string>();
   /** The latest deadline that the index treats as passed. */
   expiredUpToMs = 0;
+  /** No write by which this replica has lost a key of the index has a higher counter. */
+  removedUpTo = 0;
   lastFailure: { readonly key: string; readonly reason: string } | undefined;
 
   constructor(
-    private readonly definition: IndexDefinition,
+    private readonly registered: RegisteredIndex,
+    private readonly arrivals: ArrivalLog,
     shardCount: number,
     seed: number,
   ) {
-    this.index = new DocumentIndex(definition, { seed });
+    this.index = new DocumentIndex(registered.definition, { seed });
     this.versions = new VersionTable(shardCount);
-    this.arrivals = new ArrivalLog(seed);
   }
 
   get bytes(): number {
@@ -65,16 +66,17 @@ export class IndexedKeys {
     let state: EntryState = 'invisible';
     if (stored !== undefined && known?.documentVersion === documentVersion) state = known.state;
     if (stored !== undefined && state === 'invisible') {
-      const document = documentOf(this.definition, stored);
+      const document = documentOf(this.registered.definition, stored);
       if (document instanceof IndexingFailure) this.lastFailure = { key, reason: document.reason };
       else yield* this.index.put(document, shard);
       state = document instanceof IndexingFailure ? 'failure' : 'document';
     }
     if (known?.state === 'document' && state !== 'document') this.index.delete(key);
     const entry = known ?? this.versions.add(shard, key);
-    if (known === undefined) this.arrivals.add({ key, shard, writtenAt: stored?.writtenAt ?? 0 });
+    const indexId = this.registered.id;
+    if (known === undefined) this.arrivals.add({ indexId, key, shard, writtenAt: stored?.writtenAt ?? 0 });
     else if (known.version !== version && (reading.isLarge || known.version === UNREADABLE_VERSION))
-      this.arrivals.add({ key, shard, writtenAt: 0 });
+      this.arrivals.add({ indexId, key, shard, writtenAt: 0 });
     entry.documentVersion = documentVersion;
     entry.epoch = epoch;
     this.versions.update(entry, version, state);

@@ -7,7 +7,6 @@ import type { Random } from '../../../cluster/ports/random.js';
 import type { Timers } from '../../../cluster/ports/timers.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
-import type { IndexDefinition } from '../definition/definition.js';
 import {
   FEED_RETRY_MS,
   FEED_STEP_BYTES,
@@ -16,8 +15,10 @@ import {
   REMOVALS_PER_STEP,
   TIMED_STEP_US,
 } from '../limits.js';
+import type { RegisteredIndex } from '../registry/index-registry.js';
 import { SearchError } from '../search-error.js';
 import type { Work } from '../work.js';
+import type { ArrivalLog } from './arrival-log.js';
 import { IndexedKeys } from './indexed-keys.js';
 import { LocalRead, type ReadSource } from './local-read.js';
 import type { Shards } from './shards.js';
@@ -28,6 +29,7 @@ import { CANCELLED, type WorkScheduler } from './work-scheduler.js';
 export interface FeedDependencies {
   readonly node: Pick<ClusterNode, 'replica' | 'keyspaces' | 'clock' | 'hybridClock' | 'routes' | 'strict'>;
   readonly shards: Shards;
+  readonly arrivals: ArrivalLog;
   readonly scheduler: WorkScheduler;
   readonly timers: Timers;
   readonly random: Random;
@@ -53,12 +55,12 @@ export class Indexer {
 
   constructor(
     private readonly deps: FeedDependencies,
-    definition: IndexDefinition,
+    registered: RegisteredIndex,
     private readonly memory: MemoryListener,
   ) {
-    this.keys = new IndexedKeys(definition, deps.shards.count, deps.random.bytes(4).readUInt32LE(0));
+    this.keys = new IndexedKeys(registered, deps.arrivals, deps.shards.count, deps.random.bytes(4).readUInt32LE(0));
     this.#epochs = new Uint32Array(deps.shards.partitionCount);
-    this.#source = { node: deps.node, definition, knownFields: this.keys.knownFields };
+    this.#source = { node: deps.node, definition: registered.definition, knownFields: this.keys.knownFields };
   }
 
   stop(): void {
@@ -89,7 +91,7 @@ export class Indexer {
 
   /** Call if any of the replica's writes so far may have removed a key. */
   noteRemovals(): void {
-    this.keys.arrivals.removedUpTo = this.deps.node.hybridClock.highWatermark;
+    this.keys.removedUpTo = this.deps.node.hybridClock.highWatermark;
   }
 
   /** Removes the keys that a complete scan has not found. */

@@ -6,13 +6,14 @@ import { type Address, elementsOf } from '../../../cluster/ring/address.js';
 import type { ChangeListener } from '../../../cluster/storage/cache/record-observer.js';
 import { SCANS_MAX } from '../limits.js';
 import type { IndexRegistry } from '../registry/index-registry.js';
+import { ArrivalLog } from './arrival-log.js';
 import { IndexMemory, type MemoryLimits } from './index-memory.js';
 import type { FeedDependencies } from './indexer.js';
 import { LocalIndex } from './local-index.js';
 import { PrefixTable } from './prefix-table.js';
 import { Shards } from './shards.js';
 
-interface Dependencies extends Omit<FeedDependencies, 'node' | 'shards' | 'scans'>, MemoryLimits {
+interface Dependencies extends Omit<FeedDependencies, 'node' | 'shards' | 'arrivals' | 'scans'>, MemoryLimits {
   readonly node: FeedDependencies['node'] & Pick<ClusterNode, 'derived'>;
   readonly registry: Pick<IndexRegistry, 'list' | 'onChange'>;
 }
@@ -35,6 +36,7 @@ export interface FeedStatistics {
 
 export class LocalIndexes {
   readonly shards: Shards;
+  readonly arrivals = new ArrivalLog();
   readonly #shared: FeedDependencies;
   readonly #memory: IndexMemory;
   #all: readonly LocalIndex[] = [];
@@ -44,7 +46,7 @@ export class LocalIndexes {
   constructor(private readonly deps: Dependencies) {
     const { node, registry } = deps;
     this.shards = new Shards(node.keyspaces, node.routes.partitionCount);
-    this.#shared = { ...deps, shards: this.shards, scans: new Semaphore(SCANS_MAX) };
+    this.#shared = { ...deps, shards: this.shards, arrivals: this.arrivals, scans: new Semaphore(SCANS_MAX) };
     this.#memory = new IndexMemory(deps, () => this.#all);
     registry.onChange(() => this.#follow());
     this.#follow();

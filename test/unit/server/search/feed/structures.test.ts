@@ -103,8 +103,8 @@ test('a prefix table visits each owner of a matching prefix once', (t) => {
 });
 
 test('an arrival log returns all keys since a recent mark, and never a part of them', (t) => {
-  const log = new ArrivalLog(SEED);
-  const arrival = { key: 'k'.repeat(1_000), shard: 0, writtenAt: 1 };
+  const log = new ArrivalLog();
+  const arrival = { indexId: 'i', key: 'k'.repeat(1_000), shard: 0, writtenAt: 1 };
   const kept = Math.floor(ARRIVAL_LOG_BYTES / (ARRIVAL_BYTES + arrival.key.length));
   const marks: number[] = [];
   for (let left = 3 * kept; left > 0; left--) {
@@ -112,7 +112,7 @@ test('an arrival log returns all keys since a recent mark, and never a part of t
     log.add(arrival);
   }
   for (const count of [1, kept]) t.is(log.since(marks[marks.length - count])?.length, count);
-  t.deepEqual([log.since(marks[0]), new ArrivalLog(SEED + 1).since(log.mark())], [undefined, undefined]);
+  t.is(log.since(marks[0]), undefined);
   const last = log.mark();
   for (let left = 3 * kept; left > 0; left--) log.add(arrival);
   t.deepEqual([log.since(last), log.since(log.mark())], [undefined, []]);
