@@ -1,4 +1,4 @@
-/** Runs searches across the cluster, and answers the steps of other nodes' searches. `../README.md` has the steps. */
+/** Runs searches across the cluster, and answers the steps of other nodes' searches. `README.md` has the steps. */
 
 import { Semaphore } from '../../../cluster/background/semaphore.js';
 import type { Failure } from '../../../cluster/failure.js';
