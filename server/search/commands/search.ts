@@ -23,9 +23,11 @@ const search: Handler = (call) => {
   const overlap = index && new Overlap(index.definition);
   const begin = (): void => void respondInTurn(call, overlap);
   if (overlap === undefined) return connection.requests.runAsFence(slot, 'listing', begin);
-  const passesEarlier = connection.replies
-    .unfinished()
-    .every(({ sequence, command, args }) => sequence === undefined || (command && overlap.allows(command, args)));
+  const passesEarlier =
+    connection.requests.order.hasReplied(ACQUIRE) ||
+    connection.replies
+      .unfinished()
+      .every(({ sequence, command, args }) => sequence === undefined || (command && overlap.allows(command, args)));
   connection.requests.runAsFence(slot, 'search', begin, passesEarlier ? RELEASE : ACQUIRE);
 };
 

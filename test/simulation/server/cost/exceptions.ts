@@ -32,6 +32,12 @@ const EXCEPTIONS: readonly Exception[] = [
     reason: 'No later command may start until it is known that it does not block.',
   },
   {
+    dimension: 'a pipeline',
+    labels: 'ft.search',
+    only: 'roundTrips',
+    reason: 'A connection runs 32 searches at a time, which bounds their memory and the wait of other clients.',
+  },
+  {
     dimension: 'a pipeline with writes',
     labels: 'keys scan clusterscan randomkey dbsize info eval sort_ro ft.search ft.info ft._list',
     only: 'roundTrips',
