@@ -39,8 +39,10 @@ export const DOCUMENT_BYTES_MAX = 2 * 1024 * 1024;
 export const DOCUMENT_VALUES_MAX = 16_384;
 /** Longer tags are cut, as in Redis, and so are words. */
 export const TERM_BYTES_MAX = 4096;
-/** `SORTBY` compares this much of a string. The index keeps it for every field, because any field can be sorted by. */
-export const SORTED_BYTES_MAX = 256;
+/** A longer string is copied from the index for each comparison, so that candidates take little of the heap. */
+export const HELD_STRING_BYTES_MAX = 256;
+/** The total of such strings in the hits of one evaluation. */
+export const SORTED_BYTES_MAX = 32 * 1024 * 1024;
 /** The different words and tags that a ranked query finds. Every node reports how many documents have each. */
 export const SCORED_TERMS_MAX = 10_000;
 /** A slice of search work. The count of steps matters in simulations, where no time passes during a slice. */

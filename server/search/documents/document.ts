@@ -6,7 +6,7 @@ import { parseBound, parseDouble } from '../../datatypes/parse-double.js';
 import type { Selected } from '../../types/searchable.js';
 import type { Field, IndexDefinition, VectorField } from '../definition/definition.js';
 import { foldCase } from '../definition/words.js';
-import { DOCUMENT_BYTES_MAX, DOCUMENT_VALUES_MAX, SORTED_BYTES_MAX } from '../limits.js';
+import { DOCUMENT_BYTES_MAX, DOCUMENT_VALUES_MAX } from '../limits.js';
 import type { StoredDocument } from './stored-document.js';
 import { type Terms, tagsOf, wordsOf } from './terms.js';
 import { normalize } from './vectors.js';
@@ -108,11 +108,7 @@ function fieldValueOf(definition: IndexDefinition, field: Field, all: readonly S
 
 /** Redis folds the case only if the field is `SORTABLE`. Otherwise it sorts by the stored value. */
 function sortValueOf(text: string, { isSortable, isUnnormalized }: Field): string {
-  if (!isSortable || isUnnormalized) return text.length > SORTED_BYTES_MAX ? text.slice(0, SORTED_BYTES_MAX) : text;
-  // A part of a character would make the string invalid UTF-8, which is not folded.
-  let end = Math.min(text.length, SORTED_BYTES_MAX);
-  while (end < text.length && end > SORTED_BYTES_MAX - 3 && text.charCodeAt(end) >> 6 === 0b10) end--;
-  return foldCase(text.slice(0, end));
+  return !isSortable || isUnnormalized ? text : foldCase(text);
 }
 
 function numbersOf(items: readonly Selected[], hasTypes: boolean): FieldValue | undefined {

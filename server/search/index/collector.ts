@@ -1,15 +1,20 @@
 /** HOT PATH. Counts matches, and keeps the best. Only those that may be among them become objects. */
 
+import assert from 'node:assert/strict';
 import { Best } from '../evaluation/best.js';
 import type { Hit, Hits } from '../evaluation/hits.js';
 import { type Ranking, rankingOf, type SortValue } from '../evaluation/order.js';
 import type { Near, Plan } from '../evaluation/plan.js';
+import { HELD_STRING_BYTES_MAX, SORTED_BYTES_MAX } from '../limits.js';
 import type { SearchRequest } from '../query/request.js';
+import { overLimit } from '../search-error.js';
 import type { Pace, Work } from '../work.js';
 import type { Matches } from './matches.js';
 import type { Segment } from './segment.js';
 
 const MATCH_NS = 30;
+/** Stands for a string that is too long to hold. */
+const IN_SEGMENT = null;
 
 class Candidate {
   readonly writtenAt: number;
@@ -19,7 +24,7 @@ class Candidate {
     readonly segment: Segment,
     readonly id: number,
     readonly score: number,
-    readonly value: SortValue,
+    readonly value: SortValue | typeof IN_SEGMENT,
   ) {
     this.writtenAt = segment.writtenAt[id];
   }
@@ -34,6 +39,9 @@ export class Collector {
   readonly ranking: Ranking;
   readonly #best: Best<Candidate>;
   #total = 0;
+  /** The worst of the best, with which every match is compared. */
+  #last: Candidate | undefined;
+  #lastValue: SortValue;
 
   constructor(
     private readonly request: SearchRequest,
@@ -43,7 +51,9 @@ export class Collector {
   ) {
     const ranking = rankingOf(request);
     this.ranking = ranking;
-    this.#best = new Best(count, (a, b) => ranking.compareValues(a.value, b.value) || ranking.compareTies(a, b), pace);
+    const compare = (a: Candidate, b: Candidate): number =>
+      ranking.compareValues(this.#valueOf(a), this.#valueOf(b)) || ranking.compareTies(a, b);
+    this.#best = new Best(count, compare, pace);
   }
 
   *add(segment: Segment, matches: Matches): Work<void> {
@@ -67,12 +77,16 @@ export class Collector {
   *hits(): Work<Hits> {
     const { order } = this.request;
     const best: Hit[] = [];
+    let longBytes = 0;
     for (const { segment, id, key, writtenAt, score } of yield* this.#best.drain()) {
       const version = segment.versions[id] >>> 0;
       const sortValue = order.by === 'field' ? segment.sortValue(id, order.field) : undefined;
+      const bytes = isLong(sortValue) ? sortValue.length : 0;
+      longBytes += bytes;
+      if (longBytes > SORTED_BYTES_MAX) throw overLimit('the sorted text of the hits', SORTED_BYTES_MAX, 'bytes');
       const distances = this.plan.distances.map((near) => this.#distance(segment, id, near));
       best.push({ key, version, writtenAt, score, sortValue, distances });
-      if (this.pace.isDue(400)) yield;
+      if (this.pace.isDue(400 + bytes)) yield;
     }
     return { total: this.#total, best };
   }
@@ -81,25 +95,37 @@ export class Collector {
     const { ranking } = this;
     const { order } = ranking;
     const { last } = this.#best;
+    if (last !== this.#last) [this.#last, this.#lastValue] = [last, last && this.#valueOf(last)];
+    const lastValue = this.#lastValue;
     let value: SortValue = score;
     if (order.by === 'distance') {
       const distance = this.#distance(segment, id, this.plan.distances[order.yields]);
       value = Number.isNaN(distance) ? undefined : distance;
-    } else if (order.by === 'field' && typeof last?.value === 'string') {
+    } else if (order.by === 'field' && typeof lastValue === 'string') {
       // Comparing the bytes is cheaper than making a string.
       const strings = segment.sortStrings[order.field.position];
       if (!strings.has(id)) return;
-      const difference = strings.compare(id, last.value) * ranking.valueDirection;
+      const difference = strings.compare(id, lastValue) * ranking.valueDirection;
+      this.pace.spend(lastValue.length);
       if (difference > 0) return;
-      value = difference === 0 ? last.value : strings.textAt(id);
+      value = difference === 0 ? lastValue : strings.textAt(id);
     } else if (order.by === 'field') {
       value = segment.sortValue(id, order.field);
     }
     if (last !== undefined) {
       const later = (segment.writtenAt[id] - last.writtenAt) * ranking.tieDirection;
-      if ((ranking.compareValues(value, last.value) || later) > 0) return;
+      if ((ranking.compareValues(value, lastValue) || later) > 0) return;
     }
-    this.#best.offer(new Candidate(segment, id, score, value));
+    this.#best.offer(new Candidate(segment, id, score, isLong(value) ? IN_SEGMENT : value));
+  }
+
+  #valueOf({ segment, id, value }: Candidate): SortValue {
+    if (value !== IN_SEGMENT) return value;
+    const { order } = this.ranking;
+    assert(order.by === 'field');
+    const text = segment.sortStrings[order.field.position].textAt(id);
+    this.pace.spend(text.length);
+    return text;
   }
 
   #distance(segment: Segment, id: number, near: Near | undefined): number {
@@ -108,4 +134,8 @@ export class Collector {
     this.pace.spend(column.distanceNs(id));
     return column.distance(id, near);
   }
+}
+
+function isLong(value: SortValue): value is string {
+  return typeof value === 'string' && value.length > HELD_STRING_BYTES_MAX;
 }

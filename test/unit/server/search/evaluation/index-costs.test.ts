@@ -3,7 +3,7 @@ import test from 'ava';
 import { NO_STATISTICS, sumStatistics } from '../../../../../server/search/evaluation/statistics.js';
 import { DocumentIndex } from '../../../../../server/search/index/document-index.js';
 import { Meter } from '../../../../../server/search/index/meter.js';
-import { SCORED_TERMS_MAX } from '../../../../../server/search/limits.js';
+import { SCORED_TERMS_MAX, SORTED_BYTES_MAX } from '../../../../../server/search/limits.js';
 import { SearchError } from '../../../../../server/search/search-error.js';
 import { finish } from '../../../../../server/search/work.js';
 import { heapBytes } from '../../../heap-bytes.js';
@@ -143,4 +143,16 @@ test('a failed allocation is an error that changes no document', (t) => {
     finish(index.compact());
     t.is(finish(index.searching(0, '@kind:{all} word* @n:[0 +inf]')).total, written + 1);
   }
+});
+
+test('long strings are sorted by all their bytes, up to a limit for the hits together', (t) => {
+  const index = new Sample();
+  const start = 'x'.repeat(SORTED_BYTES_MAX / 32);
+  const ends = Array.from({ length: 40 }, (_, at) => `${10 + ((at * 7) % 40)}`);
+  for (const end of ends) finish(index.putting(end, { kind: start + end }));
+  const keysOf = (count: number, direction: string) =>
+    finish(index.searching(count, '*', 'SORTBY', 'kind', direction)).best.map(({ key }) => key);
+  t.deepEqual(keysOf(5, 'ASC'), ends.toSorted().slice(0, 5));
+  t.deepEqual(keysOf(5, 'DESC'), ends.toSorted().reverse().slice(0, 5));
+  t.throws(() => keysOf(40, 'ASC'), { instanceOf: SearchError, message: /sorted text/ });
 });
