@@ -43,6 +43,8 @@ export interface AttemptOwner {
 
 export class Attempt {
   readonly #opened = new Map<Target, Pick<HeadOf<'open'>, 'token' | 'mark'>>();
+  /** No write that was acknowledged before the attempt has a higher counter. */
+  #writtenUpTo = 0;
   #removedUpTo = 0;
 
   constructor(
@@ -81,13 +83,20 @@ export class Attempt {
   }
 
   /** Later steps refer to the token and the mark that the node has given first. */
-  noteOpened(target: Target, { token, mark, removedUpTo }: HeadOf<'open'>): void {
-    this.#removedUpTo = Math.max(this.#removedUpTo, removedUpTo);
+  noteOpened(target: Target, { token, mark, writtenUpTo, removedUpTo }: HeadOf<'open'>): void {
+    this.#writtenUpTo = Math.max(this.#writtenUpTo, writtenUpTo);
     this.#opened.set(target, { token, mark });
+    this.noteRemovals(removedUpTo);
+  }
+
+  /** Call for each result that is compared, because a removal makes a replica agree with one that never had the key. */
+  noteRemovals(upTo: number): void {
+    this.#removedUpTo = Math.max(this.#removedUpTo, upTo);
   }
 
   selectionOf(target: Target, evaluated: readonly number[], excluded: readonly string[]): Selection {
-    return { evaluated, excluded, since: this.#opened.get(target)?.mark ?? 0, removedUpTo: this.#removedUpTo };
+    const removedUpTo = Math.min(this.#removedUpTo, this.#writtenUpTo);
+    return { evaluated, excluded, since: this.#opened.get(target)?.mark ?? 0, removedUpTo };
   }
 
   /** The bodies of a step for the evaluators. */

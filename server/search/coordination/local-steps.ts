@@ -46,7 +46,7 @@ export class LocalSteps {
   };
 
   constructor(
-    private readonly node: Pick<ClusterNode, 'routes'>,
+    private readonly node: Pick<ClusterNode, 'routes' | 'hybridClock'>,
     private readonly indexes: LocalIndexes,
     private readonly ownership: Ownership,
   ) {}
@@ -79,11 +79,12 @@ export class LocalSteps {
     const answered = new Set(unsure.length === 0 ? [] : [...held, ...compared]);
     const items = unsure.filter(({ shard }) => answered.has(shard)).map(({ key }) => key);
     const { removedUpTo } = local.feed.keys;
+    const writtenUpTo = this.node.hybridClock.highWatermark;
     // A replica that is a quorum by itself has every acknowledged write.
     const mark = compared.length === 0 || evaluated.length === 0 ? 0 : this.indexes.arrivals.mark();
     const { scope } = this.#select(local, { evaluated, excluded: [], since: 0, removedUpTo });
     const statistics = yield* statisticsIn(local, evaluated.length === 0 ? undefined : request, scope);
-    return { head: { token, mark, removedUpTo, documents, digests, statistics }, items };
+    return { head: { token, mark, removedUpTo, writtenUpTo, documents, digests, statistics }, items };
   }
 
   *#examine({ task, local }: Context, { body: { split, listed } }: Step<'examine'>): Work<ResultOf<'examine'>> {
@@ -118,7 +119,7 @@ export class LocalSteps {
         yield;
       }
     }
-    return { head: { digests }, items };
+    return { head: { removedUpTo: local.feed.keys.removedUpTo, digests }, items };
   }
 
   *#measure({ local }: Context, { index, request, body }: Step<'measure'>): Work<ResultOf<'measure'>> {

@@ -30,7 +30,7 @@ export interface Selection {
   readonly excluded: readonly string[];
   /** The mark that `open` has returned. Later arrivals are left out too, and reported as `arrived`. 0 keeps them. */
   readonly since: number;
-  /** The highest that `open` has returned on any node. Arrivals that were written later are kept. */
+  /** Arrivals that were written later are kept. No removal can have hidden them, or they are newer than the search. */
   readonly removedUpTo: number;
 }
 
@@ -51,6 +51,7 @@ interface StepTypes {
       token: number;
       mark: number;
       removedUpTo: number;
+      writtenUpTo: number;
       documents: number;
       digests: readonly Digest[];
       statistics: Statistics | undefined;
@@ -60,7 +61,7 @@ interface StepTypes {
   /** The digests of the parts of each split range, and the entries of each listed one. */
   examine: {
     body: { split: readonly Range[]; listed: readonly Range[] };
-    head: { digests: readonly Digest[] };
+    head: { removedUpTo: number; digests: readonly Digest[] };
     item: ListedKey;
   };
   measure: {
@@ -135,6 +136,7 @@ export const STEPS: { readonly [N in StepName]: StepRow<N> } = {
       token: U64,
       mark: U64,
       removedUpTo: U64,
+      writtenUpTo: U64,
       documents: U64,
       digests: DIGESTS,
       statistics: maybe(STATISTICS),
@@ -145,7 +147,7 @@ export const STEPS: { readonly [N in StepName]: StepRow<N> } = {
   examine: {
     code: 2,
     body: fieldsOf<BodyOf<'examine'>>({ split: RANGES, listed: RANGES }),
-    head: fieldsOf<HeadOf<'examine'>>({ digests: DIGESTS }),
+    head: fieldsOf<HeadOf<'examine'>>({ removedUpTo: U64, digests: DIGESTS }),
     item: fieldsOf<ListedKey>({ range: U32, key: TEXT, version: U32, isDocument: FLAG }),
     bytesOf: ({ key }) => ITEM_BYTES.entry + key.length,
   },

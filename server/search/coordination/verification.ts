@@ -123,6 +123,7 @@ class Verification {
       bodies,
       ({ head }, { split }) => head.digests.length === FANOUT * split.length,
     );
+    for (const { head } of results.values()) attempt.noteRemovals(head.removedUpTo);
     await attempt.task.run(this.#compareAll(all, results));
     release();
   }

@@ -12,7 +12,7 @@ interface Arrival {
   readonly indexId: string;
   readonly key: string;
   readonly shard: number;
-  /** The counter of a new key's write. 0 if the key may hold older writes too. */
+  /** The counter of a new small key's write. 0 if the key may hold older writes too. */
   readonly writtenAt: number;
 }
 

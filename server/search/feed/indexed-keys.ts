@@ -74,9 +74,9 @@ export class IndexedKeys {
     if (known?.state === 'document' && state !== 'document') this.index.delete(key);
     const entry = known ?? this.versions.add(shard, key);
     const indexId = this.registered.id;
-    if (known === undefined) this.arrivals.add({ indexId, key, shard, writtenAt: stored?.writtenAt ?? 0 });
-    else if (known.version !== version && (reading.isLarge || known.version === UNREADABLE_VERSION))
+    if (known?.version !== version && (reading.isLarge || known?.version === UNREADABLE_VERSION))
       this.arrivals.add({ indexId, key, shard, writtenAt: 0 });
+    else if (known === undefined) this.arrivals.add({ indexId, key, shard, writtenAt: stored?.writtenAt ?? 0 });
     entry.documentVersion = documentVersion;
     entry.epoch = epoch;
     this.versions.update(entry, version, state);

@@ -67,6 +67,22 @@ test.serial('nor is a large hash by a deleted field', async (t) => {
   });
 });
 
+for (const [size, padding] of Object.entries({ small: '', large: PADDING }))
+  test.serial(`nor is an overwritten ${size} hash, if the others delete it before they list it`, async (t) => {
+    await withIndex(3, async (scene) => {
+      const key = remoteKey(scene);
+      const deliveries = [await withheld(t, scene, ['HSET', key, 'state', 'new', 'padding', padding])];
+      await withheld(t, scene, ['HSET', key, 'state', 'old']);
+      beforeFirst(t, 'examine', async () => {
+        // The rows of a large hash arrive separately, so a new one does not vouch for the others.
+        if (size === 'large') deliveries.push(await withheld(t, scene, ['HSET', key, 'n', 1]));
+        await withheld(t, scene, ['DEL', key]);
+      });
+      beforeFirst(t, 'evaluate', () => Promise.all(deliveries.map((deliver) => deliver())));
+      t.is(await totalOf(scene.client, COUNT), DOCUMENTS);
+    });
+  });
+
 test.serial('nor does num_docs count the deleted key', async (t) => {
   await withIndex(3, async (scene) => {
     const key = remoteKey(scene);
