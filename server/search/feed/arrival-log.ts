@@ -1,9 +1,6 @@
 /**
- * HOT PATH. The latest *arrivals* in a node's indexes: keys that they did not have, and large hashes that have changed.
- *
- * Deleted keys and fields have no version. A replica that lacks both a write and its deletion therefore agrees with the
- * others, until the write arrives. So a comparison proves nothing about a later arrival, unless that was written after
- * all removals that the others have.
+ * HOT PATH. The latest *arrivals* in a node's indexes: the changes of keys about which an earlier comparison of the
+ * replicas proves nothing. `../coordination/README.md` has the argument.
  */
 
 import { ARRIVAL_BYTES, ARRIVAL_LOG_BYTES } from '../limits.js';
@@ -12,7 +9,7 @@ interface Arrival {
   readonly indexId: string;
   readonly key: string;
   readonly shard: number;
-  /** The counter of a new small key's write. 0 if the key may hold older writes too. */
+  /** The counter of a new small key's write. 0 for other arrivals, which no counter vouches for. */
   readonly writtenAt: number;
 }
 

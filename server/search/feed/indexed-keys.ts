@@ -22,8 +22,8 @@ export class IndexedKeys {
   readonly knownFields = new Map<string, string>();
   /** The latest deadline that the index treats as passed. */
   expiredUpToMs = 0;
-  /** No write by which this replica has lost a key of the index has a higher counter. */
-  removedUpTo = 0;
+  /** No write by which this replica has lost a key of the index has a higher counter. Unknown until the feed starts. */
+  removedUpTo = Number.MAX_SAFE_INTEGER;
   lastFailure: { readonly key: string; readonly reason: string } | undefined;
 
   constructor(
@@ -59,7 +59,9 @@ export class IndexedKeys {
     const known = this.versions.find(shard, key);
     if (deadlines.lastMs > this.expiredUpToMs) this.expiredUpToMs = deadlines.lastMs;
     if (version === undefined) {
-      if (known !== undefined) this.remove(known);
+      if (known === undefined) return;
+      this.#noteChange(key, shard, known, reading);
+      this.remove(known);
       return;
     }
     const documentVersion = (stored?.version ?? 0) | 0;
@@ -73,10 +75,7 @@ export class IndexedKeys {
     }
     if (known?.state === 'document' && state !== 'document') this.index.delete(key);
     const entry = known ?? this.versions.add(shard, key);
-    const indexId = this.registered.id;
-    if (known?.version !== version && (reading.isLarge || known?.version === UNREADABLE_VERSION))
-      this.arrivals.add({ indexId, key, shard, writtenAt: 0 });
-    else if (known === undefined) this.arrivals.add({ indexId, key, shard, writtenAt: stored?.writtenAt ?? 0 });
+    if (known?.version !== version) this.#noteChange(key, shard, known, reading);
     entry.documentVersion = documentVersion;
     entry.epoch = epoch;
     this.versions.update(entry, version, state);
@@ -85,9 +84,10 @@ export class IndexedKeys {
     else if (this.unsure.size > 0) this.unsure.delete(entry);
   }
 
-  /** Searches read the key from other replicas until `retryAtMs`. Those that have already begun keep its document. */
+  /** Searches read the key from other replicas until `retryAtMs`. Those that have begun may still need its document. */
   markUnreadable(key: string, shard: number, retryAtMs: number, epoch: number): void {
     const entry = this.versions.find(shard, key) ?? this.versions.add(shard, key);
+    this.arrivals.add({ indexId: this.registered.id, key, shard, writtenAt: 0 });
     entry.epoch = epoch;
     this.versions.update(entry, UNREADABLE_VERSION, entry.state);
     this.deadlines.set(entry, retryAtMs);
@@ -100,5 +100,13 @@ export class IndexedKeys {
     this.deadlines.set(entry, Number.POSITIVE_INFINITY);
     if (this.unsure.size > 0) this.unsure.delete(entry);
     if (this.knownFields.size > 0) this.knownFields.delete(entry.key);
+  }
+
+  /** Logs the change, unless a write has replaced or deleted a value, and no deadline of it has passed. */
+  #noteChange(key: string, shard: number, known: KeyEntry | undefined, reading: KeyReading): void {
+    const isDoubtful = reading.isLarge || reading.deadlines.lastMs > 0 || known?.version === UNREADABLE_VERSION;
+    if (known !== undefined && !isDoubtful) return;
+    const writtenAt = isDoubtful ? 0 : (reading.document?.writtenAt ?? 0);
+    this.arrivals.add({ indexId: this.registered.id, key, shard, writtenAt });
   }
 }

@@ -3,6 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import { Peer } from '../../../../cluster/wire/peer.js';
 import { QUERY_KIND } from '../../../../cluster/wire/queries.js';
 import type { StepName } from '../../../../server/search/coordination/messages.js';
+import { LocalRead } from '../../../../server/search/feed/local-read.js';
 import { RETURNED_FIELDS_MAX } from '../../../../server/search/limits.js';
 import { stubMethod } from '../../stub-method.js';
 import { type Command, itemsOf } from '../client.js';
@@ -83,6 +84,21 @@ for (const [size, padding] of Object.entries({ small: '', large: PADDING }))
     });
   });
 
+test.serial('nor is an overwritten hash that all replicas fail to read before they list it', async (t) => {
+  await withIndex(3, async (scene) => {
+    const key = remoteKey(scene);
+    await scene.client.call('HSET', key, 'state', 'new');
+    t.is(await totalOf(scene.client, COUNT), DOCUMENTS + 1);
+    await withheld(t, scene, ['HSET', key, 'state', 'old']);
+    beforeFirst(t, 'examine', async () => {
+      stubMethod(t, LocalRead.prototype, 'attempt', () => 'unreadable');
+      await scene.stage.callAt(scene.machines[1], ['HSET', key, 'n', 1]);
+      await scene.stage.sleep(5_000);
+    });
+    t.is(await totalOf(scene.client, COUNT), DOCUMENTS);
+  });
+});
+
 test.serial('nor does num_docs count the deleted key', async (t) => {
   await withIndex(3, async (scene) => {
     const key = remoteKey(scene);
@@ -94,6 +110,28 @@ test.serial('nor does num_docs count the deleted key', async (t) => {
     t.is(Number(fields[fields.indexOf('num_docs') + 1]), DOCUMENTS);
   });
 });
+
+for (const [what, prefix, fields, padding] of [
+  ['small hash', '', [], ''],
+  ['large hash', '', [], PADDING],
+  ['field', 'H', ['FIELDS', 1, 'state'], ''],
+] as const)
+  test.serial(
+    `a ${what} that is renewed during the search is a hit, although it expires on the evaluator`,
+    async (t) => {
+      await withIndex(3, async (scene) => {
+        const key = remoteKey(scene);
+        await scene.client.call('HSET', key, 'state', 'new', 'padding', padding);
+        await scene.client.call(`${prefix}PEXPIRE`, key, 60, ...fields);
+        await scene.stage.sleep(20_000);
+        beforeFirst(t, 'evaluate', async () => {
+          await withheld(t, scene, [`${prefix}PERSIST`, key, ...fields]);
+          await scene.stage.sleep(40_000);
+        });
+        t.is(await totalOf(scene.client, COUNT), DOCUMENTS + 1);
+      });
+    },
+  );
 
 test.serial('DD keeps a string that has replaced a document', async (t) => {
   await withIndex(3, async (scene) => {
