@@ -45,7 +45,7 @@ export class IndexRegistry {
   readonly #listeners: (() => void)[] = [];
   #entries = new Map<string, Entry>();
   #list: readonly RegisteredIndex[] = [];
-  /** The stalls of this node after which `find` has asked the others. */
+  /** The stalls of this node after which `find` has heard from the others. */
   #stalls = 0;
 
   /** `parse` takes the arguments of `FT.CREATE` from the name on, and throws `SearchError`. */
@@ -85,7 +85,7 @@ export class IndexRegistry {
     this.node.leaders.checkStall();
     const { stalls } = this.node.leaders;
     const failure = this.get(name) === undefined || stalls > this.#stalls ? await this.sync() : undefined;
-    this.#stalls = Math.max(this.#stalls, stalls);
+    if (failure === undefined) this.#stalls = Math.max(this.#stalls, stalls);
     return this.get(name) ?? failure;
   }
 

@@ -126,6 +126,20 @@ test('a node that has stalled during a drop or a flush creates the index again',
   }
 });
 
+test('a node that has stalled asks for the indexes until it has got an answer', async (t) => {
+  const scenario = await Scenario.begin(undefined, 3);
+  const [one, , stalled] = scenario.machines;
+  await scenario.waitFor(create(one, 'a'));
+  const registry = registryAt(stalled);
+  stalled.freeze(60_000_000);
+  await scenario.advance(3_000);
+  stalled.thaw();
+  let syncs = 0;
+  registry.sync = async () => (++syncs === 1 ? { code: 'Unavailable', reason: 'no answer' } : undefined);
+  for (let finds = 0; finds < 3; finds++) t.is(await fieldAt(scenario, stalled, 'a'), 'f');
+  t.is(syncs, 2);
+});
+
 test('a joining node gets the indexes without a request for them', async (t) => {
   const scenario = await Scenario.begin(undefined, 3, { isElastic: true });
   await scenario.waitFor(create(scenario.node(1), 'a'));
