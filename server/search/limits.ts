@@ -97,6 +97,8 @@ export const QUEUED_SEARCHES_MAX = 16_384;
 export const CONNECTION_SEARCHES_MAX = 32;
 /** The total length of the queries that a node keeps parsed, which takes up to 100 times as much. Further ones wait. */
 export const PARSED_QUERY_BYTES_MAX = 2 * 1024 * 1024;
+/** A longer query counts as several searches of its connection, which thus holds at most an eighth of that total. */
+export const QUERY_BYTES_PER_SEARCH = PARSED_QUERY_BYTES_MAX / 8 / CONNECTION_SEARCHES_MAX;
 /** A longer query is parsed in the scheduler's slices. */
 export const SHORT_QUERY_BYTES_MAX = 1024;
 /** One step writes this much of a reply. A shorter value counts as the minimum, for the work of finding it. */

@@ -6,7 +6,7 @@ import { hasFullOrder } from '../../commands/full-order.js';
 import { ACQUIRE, RELEASE } from '../../protocol/catalog/order-class.js';
 import type { SizedResult } from '../coordination/coordinator.js';
 import { CANCELLED } from '../feed/work-scheduler.js';
-import { QUERY_BYTES_MAX, SHORT_QUERY_BYTES_MAX } from '../limits.js';
+import { QUERY_BYTES_MAX, QUERY_BYTES_PER_SEARCH, SHORT_QUERY_BYTES_MAX } from '../limits.js';
 import { parseRequest } from '../query/parse-request.js';
 import type { SearchRequest } from '../query/request.js';
 import { excerpt } from '../search-error.js';
@@ -40,7 +40,8 @@ async function respondInTurn(call: Call, overlap: Overlap | undefined): Promise<
     else await respondWithResult(call, found.request, found.result, writing);
   };
   if (overlap !== undefined) overlaps.add(overlap);
-  await running.run(1, () => call.server.search.parsedQueries.run(queryBytes, respond));
+  const weight = Math.max(1, Math.ceil(queryBytes / QUERY_BYTES_PER_SEARCH));
+  await running.run(weight, () => call.server.search.parsedQueries.run(queryBytes, respond));
   if (overlap !== undefined) overlaps.delete(overlap);
 }
 

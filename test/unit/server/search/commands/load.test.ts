@@ -33,7 +33,7 @@ test.serial('a client that reads no replies is closed before its pipeline has wr
 
 test.serial('the searches in progress are limited for each connection, and by the size of their queries', async (t) => {
   const { connect } = await startNodes(t, 1);
-  const clients = await Promise.all(times(4, String).map(() => connect()));
+  const clients = await Promise.all(times(12, String).map(() => connect()));
   await clients[0]('FT.CREATE i SCHEMA w TEXT', 'HSET d w x');
   let [running, most] = [0, 0];
   const { search } = Coordinator.prototype;
@@ -47,11 +47,12 @@ test.serial('the searches in progress are limited for each connection, and by th
   t.regex(await clients[0](...times(64, () => 'FT.SEARCH i x NOCONTENT')), /^(\*2 :1 d ?){64}$/);
   t.true(most <= CONNECTION_SEARCHES_MAX, `${most}`);
   const query = 'x'.padEnd(60_000, ',');
+  const longSearches = times(6, () => `FT.SEARCH i ${query} NOCONTENT`);
   most = 0;
-  for (const reply of await Promise.all(
-    clients.map((ask) => ask(...times(16, () => `FT.SEARCH i ${query} NOCONTENT`))),
-  ))
-    t.regex(reply, /^(\*2 :1 d ?){16}$/);
+  await clients[0](...longSearches);
+  t.true(most * query.length <= PARSED_QUERY_BYTES_MAX / 8, `${most}`);
+  for (const reply of await Promise.all(clients.map((ask) => ask(...longSearches))))
+    t.regex(reply, /^(\*2 :1 d ?){6}$/);
   t.true(most * query.length <= PARSED_QUERY_BYTES_MAX, `${most}`);
 });
 
