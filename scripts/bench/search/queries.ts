@@ -18,6 +18,8 @@ const QUIET_SHARE = 0.05;
 const QUIET_MS_MAX = 15_000;
 const BUILD_MS_MAX = 600_000;
 const POLL_MS = 20;
+/** V8 optimizes the steps of a search only after some hundred. */
+const WARM_UP_ROUNDS = 500;
 
 export interface Timing {
   readonly medianMs: number;
@@ -59,6 +61,7 @@ export async function measureSearch(
     const indexingMs = await timed(() => index(clients[0], servers, products));
     await quiet();
     const indexBytes = await sumOf(ports, 'search_used_memory_indexes');
+    await ask(clients, pids, products, QUERIES['one tag'], WARM_UP_ROUNDS);
     const queries = new Map<string, Timing>();
     for (const [name, questions] of Object.entries(QUERIES))
       queries.set(name, await ask(clients, pids, products, questions, rounds));
