@@ -9,6 +9,7 @@ import { OneRow } from '../collections/one-row.js';
 import { removalByClock } from '../collections/row-removal.js';
 import { INDEX_BUILDING } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
+import { rowOf } from '../types/table.js';
 import { collectionTypeOf } from '../versioning/collection.js';
 import { COLLECTION } from '../versioning/kinds.js';
 import { deletionClock } from '../versioning/large-collection.js';
@@ -19,6 +20,8 @@ import { isHuge } from './empty-collections.js';
 import type { Slot } from './slot.js';
 
 export const NEEDS_CLOCK: Need = { kind: 'clock' };
+export const NEEDS_ANY: Need = { kind: 'any' };
+const NEEDS_COUNT: Need = { kind: 'names', names: [], isLookup: false };
 const NEEDS_REMOVAL: Need = { kind: 'removal' };
 
 /** The part of a `Tx` that opening a value uses. */
@@ -52,6 +55,15 @@ export function openValue(run: OpeningRun, slot: Slot, command: KeyCommand): Liv
   if (rows !== undefined && command.visitsAll && rows.runs === undefined) rows.noteTraversal();
   if (rows !== undefined && command.readsOrder === true) rows.index ??= 'wanted';
   return rows;
+}
+
+/**
+ * Returns the rows that keep a command of another type from the key, if they may all have expired. They are not loaded
+ * if there are very many.
+ */
+export function openExpiringRows(run: OpeningRun, slot: Slot): ManyRows | undefined {
+  if (!slot.isManyRows || !rowOf(slot.header.type).hasElementTtls) return undefined;
+  return openManyRows(run, slot, isHuge(run.batch, slot) ? NEEDS_COUNT : NEEDS_ANY);
 }
 
 /** An undefined `type` accepts any collection type. */

@@ -14,7 +14,7 @@ import { COLLECTION } from '../versioning/kinds.js';
 import { vacantHeader } from '../versioning/merging/header-write.js';
 import { isKnownEmpty, mayDelete, mayDeleteAfterRead } from './empty-collections.js';
 import { PAGE_COST_BYTES } from './limits.js';
-import { mayRemove, NEEDS_CLOCK, type OpeningRun, openValue } from './open-value.js';
+import { mayRemove, NEEDS_CLOCK, type OpeningRun, openExpiringRows, openValue } from './open-value.js';
 import type { Slot } from './slot.js';
 
 /** The part of a `Tx` that running a command uses. */
@@ -32,10 +32,11 @@ type Running = Buffer | Work<Buffer | undefined> | undefined;
 
 export function runCommand(run: CommandRun, slot: Slot, command: KeyCommand): Running {
   const live = openValue(run, slot, command);
+  const rows = live ?? (run.isStuck || command.type === undefined ? undefined : openExpiringRows(run, slot));
   if (run.isStuck) return undefined;
-  const isEmpty = live instanceof ManyRows && live.isMissing && command.type !== undefined;
+  const isEmpty = rows instanceof ManyRows && rows.isMissing && command.type !== undefined;
   return isEmpty && isKnownEmpty(run.batch, slot)
-    ? runOnEmpty(run, slot, live, command)
+    ? runOnEmpty(run, slot, rows, command)
     : runOnValue(run, slot, live, command);
 }
 

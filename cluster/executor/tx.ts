@@ -46,7 +46,7 @@ import type {
 import { GRACE_MS_PER_KEY, GUESSED_RANKS_MAX, OUTDATED_RUNS_MAX } from './limits.js';
 import { lockKeys } from './lock-steps.js';
 import { toRead, type WantedKey } from './locked-key.js';
-import { hasAllRows, mayRemove, openManyRows, openOneRow } from './open-value.js';
+import { hasAllRows, mayRemove, NEEDS_ANY, openManyRows, openOneRow } from './open-value.js';
 import { type CommandRun, runCommand } from './run-command.js';
 import type { Slot } from './slot.js';
 
@@ -57,7 +57,6 @@ const PREVIOUS_UNKNOWN: Failure = {
   code: 'OutcomeUnknown',
   reason: 'the coordinator became unreachable, and its update can not be distinguished from the previous value',
 };
-const NEEDS_ANY: Need = { kind: 'any' };
 const NEEDS_ALL: Need = { kind: 'all' };
 const NO_KEYS: readonly Address[] = [];
 

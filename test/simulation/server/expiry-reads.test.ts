@@ -291,3 +291,25 @@ for (const nodes of [1, 3]) {
     });
   });
 }
+
+test('a large hash whose fields have all expired takes a write of another type', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    stage.checksErrors = false;
+    const client = await stage.connect(stage.cluster.small.machines);
+    const fields = Array.from({ length: 600 }, (_, at) => `f${at}`);
+    const writes: Command[] = [
+      ['JSON.SET', 'json', '$', '{}'],
+      ['SADD', 'set', 'a'],
+      ['RPUSH', 'list', 'a'],
+    ];
+    for (const write of writes) {
+      const [, key] = write;
+      await client.call('HSET', key, ...fields.flatMap((field) => [field, 'v']));
+      await client.call('HPEXPIRE', key, 100, 'FIELDS', fields.length, ...fields);
+      t.regex(`${(await client.call(...write)).error}`, /wrong/i);
+      await stage.sleep(100 * MS);
+      t.is((await client.call(...write)).error, undefined);
+      t.regex(`${(await client.call('HLEN', key)).error}`, /WRONGTYPE/);
+    }
+  });
+});
