@@ -107,3 +107,6 @@ export const SPANNING = {
   prefixBytesMax: 128,
   reportedMax: 5,
 } as const;
+
+/** A command of another type loads a hash up to this size, to find whether all its fields have expired. */
+export const EXPIRING_ROWS_BYTES_MAX = 1024 * 1024;

@@ -17,6 +17,7 @@ import { joinClocks } from '../versioning/object.js';
 import { stagingActorsOf } from '../versioning/staged-rows.js';
 import type { Batch } from './batch.js';
 import { isHuge } from './empty-collections.js';
+import { EXPIRING_ROWS_BYTES_MAX } from './limits.js';
 import type { Slot } from './slot.js';
 
 export const NEEDS_CLOCK: Need = { kind: 'clock' };
@@ -59,11 +60,12 @@ export function openValue(run: OpeningRun, slot: Slot, command: KeyCommand): Liv
 
 /**
  * Returns the rows that keep a command of another type from the key, if they may all have expired. They are not loaded
- * if there are very many.
+ * if they are many or long.
  */
 export function openExpiringRows(run: OpeningRun, slot: Slot): ManyRows | undefined {
   if (!slot.isManyRows || !rowOf(slot.header.type).hasElementTtls) return undefined;
-  return openManyRows(run, slot, isHuge(run.batch, slot) ? NEEDS_COUNT : NEEDS_ANY);
+  const bytes = run.batch.deps.quorum.replica.elements.bytesOf(slot.address);
+  return openManyRows(run, slot, bytes > EXPIRING_ROWS_BYTES_MAX || isHuge(run.batch, slot) ? NEEDS_COUNT : NEEDS_ANY);
 }
 
 /** An undefined `type` accepts any collection type. */

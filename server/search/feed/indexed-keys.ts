@@ -94,6 +94,12 @@ export class IndexedKeys {
     this.unsure.add(entry);
   }
 
+  /** For a key that a scan has not found. It may have expired, so this is an arrival. */
+  removeUnseen(entry: KeyEntry): void {
+    this.arrivals.add({ indexId: this.registered.id, key: entry.key, shard: entry.shard, writtenAt: 0 });
+    this.remove(entry);
+  }
+
   remove(entry: KeyEntry): void {
     if (entry.state === 'document') this.index.delete(entry.key);
     this.versions.remove(entry);

@@ -129,7 +129,7 @@ export class Indexer {
     let visited = 0;
     for (const range of this.#shardsOf(partition)) {
       for (const entry of this.keys.versions.each(range)) {
-        if (entry.epoch !== this.#epochs[partition]) this.keys.remove(entry);
+        if (entry.epoch !== this.#epochs[partition]) this.keys.removeUnseen(entry);
         if (++visited % REMOVALS_PER_STEP === 0) yield;
       }
     }

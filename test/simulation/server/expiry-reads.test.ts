@@ -292,7 +292,7 @@ for (const nodes of [1, 3]) {
   });
 }
 
-test('a large hash whose fields have all expired takes a write of another type', async (t) => {
+test.serial('a large hash whose fields have all expired takes a write of another type', async (t) => {
   await onHealthyCluster(3, SEED, async (stage) => {
     stage.checksErrors = false;
     const client = await stage.connect(stage.cluster.small.machines);
