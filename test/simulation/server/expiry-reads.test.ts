@@ -2,10 +2,13 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
 import type { TransactionBody } from '../../../cluster/executor/keys.js';
+import { EXPIRING_ROWS_BYTES_MAX } from '../../../cluster/executor/limits.js';
 import { toRead } from '../../../cluster/executor/locked-key.js';
+import { Elements } from '../../../cluster/storage/replica/elements.js';
 import { SEED } from '../../run-mode.js';
 import { call } from '../commit-stage.js';
 import type { Machine } from '../machine.js';
+import { stubMethod } from '../stub-method.js';
 import type { Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { holdJob } from './held-job.js';
@@ -311,5 +314,27 @@ test.serial('a large hash whose fields have all expired takes a write of another
       t.is((await client.call(...write)).error, undefined);
       t.regex(`${(await client.call('HLEN', key)).error}`, /WRONGTYPE/);
     }
+  });
+});
+
+test.serial('a command of another type does not load a hash of long fields', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    stage.checksErrors = false;
+    const leader = stage.leaderOf('k');
+    const client = await stage.connect([otherThan(stage, leader)]);
+    for (let at = 0; at < 40; at++) await client.call('HSET', 'k', `f${at}`, 'v'.repeat(50_000));
+    await stage.cluster.stop(leader);
+    leader.start();
+    await stage.sleep(30_000 * MS);
+    t.is((await client.call('HLEN', 'k')).value, 40);
+    const { read } = Elements.prototype;
+    let bytes = 0;
+    stubMethod(t, Elements.prototype, 'read', async function (this: Elements, ...args) {
+      const rows = await read.apply(this, args);
+      for (const { object } of rows) bytes += object.length;
+      return rows;
+    });
+    t.regex(`${(await client.call('SADD', 'k', 'a')).error}`, /WRONGTYPE/);
+    t.true(bytes < EXPIRING_ROWS_BYTES_MAX, `${bytes} bytes were read`);
   });
 });
