@@ -1,5 +1,9 @@
+import type { Clock } from '../../../cluster/ports/clock.js';
+
+const TAKEN = -2;
+
 export interface HeapItem {
-  /** -1 unless it is in the heap. */
+  /** Negative unless it is in the heap. */
   heapIndex: number;
 }
 
@@ -20,14 +24,19 @@ export class DeadlineHeap<T extends HeapItem> {
     return heapIndex < 0 ? Number.POSITIVE_INFINITY : this.#deadlinesMs[heapIndex];
   }
 
+  /** Whether the deadline that was last set has passed, even if the item was taken since. */
+  isDue({ heapIndex }: T, clock: Pick<Clock, 'nowMs'>): boolean {
+    return heapIndex === TAKEN || (heapIndex >= 0 && this.#deadlinesMs[heapIndex] <= clock.nowMs());
+  }
+
   /** An infinite deadline removes the item. */
   set(item: T, deadlineMs: number): void {
     const at = item.heapIndex;
+    item.heapIndex = -1;
     if (deadlineMs !== Number.POSITIVE_INFINITY) this.#sift(at < 0 ? this.size : at, item, deadlineMs);
     else if (at >= 0) {
       const [last, lastMs] = [this.#items.pop(), this.#deadlinesMs.pop()];
       if (last !== item && last !== undefined && lastMs !== undefined) this.#sift(at, last, lastMs);
-      item.heapIndex = -1;
     }
   }
 
@@ -36,6 +45,7 @@ export class DeadlineHeap<T extends HeapItem> {
     if (this.firstMs > nowMs) return undefined;
     const [first] = this.#items;
     this.set(first, Number.POSITIVE_INFINITY);
+    first.heapIndex = TAKEN;
     return first;
   }
 

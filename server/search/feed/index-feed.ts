@@ -13,7 +13,7 @@
 import { Pause } from '../../../cluster/background/pause.js';
 import { StoreError } from '../../../cluster/ports/store.js';
 import type { Timer } from '../../../cluster/ports/timers.js';
-import { Address } from '../../../cluster/ring/address.js';
+import { Address, elementName } from '../../../cluster/ring/address.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import type { ScannedRow } from '../../../cluster/storage/replica/partition-scan.js';
 import { CLOCK_SETBACK_MS_MAX, FEED_DELAY_MS, FEED_RETRY_MS, SCANS_MAX } from '../limits.js';
@@ -89,8 +89,11 @@ export class IndexFeed {
     return this.#round !== undefined || !this.isIndexed(partition) || this.#dirty.byKey.has(key);
   }
 
-  mark(address: Address): void {
-    const { partition } = address;
+  /** Takes the key's own row, or that of an element. */
+  mark(row: Address): void {
+    const { partition, owner: address } = row;
+    const { firstFields } = this.keys;
+    if (address !== row && !firstFields.isEmpty) firstFields.noteWrite(address.key, elementName(row));
     const state = this.#states[partition];
     if (state === STALE) return;
     const dirty = state === SCANNING ? this.#writtenInScan.get(partition) : this.#dirty;

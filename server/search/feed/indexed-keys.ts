@@ -1,5 +1,6 @@
 /** HOT PATH. All that one index has derived from the replica's rows. */
 
+import type { Clock } from '../../../cluster/ports/clock.js';
 import { documentOf, IndexingFailure } from '../documents/document.js';
 import { DocumentIndex } from '../index/document-index.js';
 import { DEADLINE_BYTES, KEY_ENTRY_BYTES } from '../limits.js';
@@ -7,6 +8,7 @@ import type { RegisteredIndex } from '../registry/index-registry.js';
 import type { Work } from '../work.js';
 import type { ArrivalLog } from './arrival-log.js';
 import { DeadlineHeap } from './deadline-heap.js';
+import { FirstFields } from './first-fields.js';
 import type { KeyReading } from './key-reading.js';
 import { type EntryState, type KeyEntry, VersionTable } from './version-table.js';
 
@@ -18,8 +20,7 @@ export class IndexedKeys {
   readonly deadlines = new DeadlineHeap<KeyEntry>();
   /** See `KeyReading.isUnsure`. */
   readonly unsure = new Set<KeyEntry>();
-  /** See `ReadSource`. */
-  readonly knownFields = new Map<string, string>();
+  readonly firstFields = new FirstFields();
   /** The latest deadline that the index treats as passed. */
   expiredUpToMs = 0;
   /** No write by which this replica has lost a key of the index has a higher counter. Unknown until the feed starts. */
@@ -29,6 +30,7 @@ export class IndexedKeys {
   constructor(
     private readonly registered: RegisteredIndex,
     private readonly arrivals: ArrivalLog,
+    private readonly clock: Pick<Clock, 'nowMs'>,
     shardCount: number,
     seed: number,
   ) {
@@ -105,12 +107,14 @@ export class IndexedKeys {
     this.versions.remove(entry);
     this.deadlines.set(entry, Number.POSITIVE_INFINITY);
     if (this.unsure.size > 0) this.unsure.delete(entry);
-    if (this.knownFields.size > 0) this.knownFields.delete(entry.key);
+    this.firstFields.forget(entry.key);
   }
 
   /** Logs the change, unless a write has replaced or deleted a value, and no deadline of it has passed. */
   #noteChange(key: string, shard: number, known: KeyEntry | undefined, reading: KeyReading): void {
-    const isDoubtful = reading.isLarge || reading.deadlines.lastMs > 0 || known?.version === UNREADABLE_VERSION;
+    // The row no longer shows a deadline once it is reaped.
+    const hasExpired = reading.deadlines.lastMs > 0 || (known !== undefined && this.deadlines.isDue(known, this.clock));
+    const isDoubtful = reading.isLarge || hasExpired || known?.version === UNREADABLE_VERSION;
     if (known !== undefined && !isDoubtful) return;
     const writtenAt = isDoubtful ? 0 : (reading.document?.writtenAt ?? 0);
     this.arrivals.add({ indexId: this.registered.id, key, shard, writtenAt });

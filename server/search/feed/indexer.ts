@@ -58,9 +58,10 @@ export class Indexer {
     registered: RegisteredIndex,
     private readonly memory: MemoryListener,
   ) {
-    this.keys = new IndexedKeys(registered, deps.arrivals, deps.shards.count, deps.random.bytes(4).readUInt32LE(0));
+    const seed = deps.random.bytes(4).readUInt32LE(0);
+    this.keys = new IndexedKeys(registered, deps.arrivals, deps.node.clock, deps.shards.count, seed);
     this.#epochs = new Uint32Array(deps.shards.partitionCount);
-    this.#source = { node: deps.node, definition: registered.definition, knownFields: this.keys.knownFields };
+    this.#source = { node: deps.node, definition: registered.definition, firstFields: this.keys.firstFields };
   }
 
   stop(): void {

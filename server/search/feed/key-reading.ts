@@ -16,7 +16,7 @@ import { isLive, type Sibling } from '../../../cluster/versioning/object.js';
 import type { IndexDefinition } from '../definition/definition.js';
 import type { StoredDocument } from '../documents/stored-document.js';
 import { Deadlines } from './deadlines.js';
-import { mixed, mixedWide } from './hashing.js';
+import { hashOfKey, mixed, mixedWide } from './hashing.js';
 import { indexedNames, isOfType, largeDocument, mayBeLarge, rowVersion, smallDocument } from './key-documents.js';
 
 export interface KeyReading {
@@ -31,12 +31,17 @@ export interface KeyReading {
   readonly deadlines: Pick<Deadlines, 'lastMs' | 'nextMs'>;
 }
 
+export interface NamedRow {
+  readonly name: string;
+  readonly row: ObjectBytes;
+}
+
 /** The element rows of one key. A method returns undefined if it would have to wait. */
 export interface ElementRows {
   /** One for each name. Null if there is no such row. */
   named(names: readonly string[]): readonly (ObjectBytes | null)[] | undefined;
-  /** Any row in which `visibleElement` finds an element. Null if there is none. */
-  anyVisible(header: LargeHeader, held: KeyState): ObjectBytes | null | undefined;
+  /** The first row in which `visibleElement` finds an element. Null if there is none. */
+  firstVisible(header: LargeHeader, held: KeyState): NamedRow | null | undefined;
 }
 
 export const NO_VALUE: KeyReading = {
@@ -75,10 +80,10 @@ export function readKey(
   if (isVisible && newest.kind === LARGE) return readLarge(definition, key, object, newest, held, rows, deadlines);
   // The leader restores a deleted header if rows have arrived that the deletion had not seen.
   const awaiting = mayBeLarge(definition) && someHistory(object, refersToRows) ? awaitingIn(held) : undefined;
-  const lateRow = awaiting?.type === definition.type ? rows.anyVisible(awaiting.header(), held) : null;
+  const lateRow = awaiting?.type === definition.type ? rows.firstVisible(awaiting.header(), held) : null;
   if (lateRow === undefined) return undefined;
   const isUnsure = lateRow !== null;
-  if (isUnsure) deadlines.add(lateRow).addDeadline(awaiting?.fold().expiryMs ?? 0);
+  if (isUnsure) deadlines.add(lateRow.row).addDeadline(awaiting?.fold().expiryMs ?? 0);
   const document = isVisible ? smallDocument(definition, key, object, newest.value, held, deadlines) : undefined;
   if (document !== undefined) return { version: document.version | 0, document, isUnsure, deadlines };
   const hasValue =
@@ -110,9 +115,12 @@ function readLarge(
     version = mixedWide(mixed(mixed(version, at), versionFingerprint(row)), element.dot.counter);
   }
   // A hash without any indexed field is still a document, as long as it has another one.
-  const other = elements.length === 0 ? rows.anyVisible(header, held) : null;
+  const other = elements.length === 0 ? rows.firstVisible(header, held) : null;
   if (other === undefined) return undefined;
-  if (other !== null) deadlines.add(other);
+  if (other !== null) {
+    deadlines.add(other.row);
+    version = mixed(mixed(version, hashOfKey(other.name)), versionFingerprint(other.row));
+  }
   const exists = elements.length > 0 || other !== null;
   const document = exists ? largeDocument(definition, key, elements, deadlines.nextMs) : undefined;
   const isUnsure = mustBeAbsorbed(header, held);

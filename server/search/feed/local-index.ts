@@ -96,7 +96,7 @@ export class LocalIndex {
     return unsure;
   }
 
-  /** HOT PATH. Takes a covered key. */
+  /** HOT PATH. Takes a row of a covered key. */
   mark(address: Address): void {
     if (this.isReleased) this.mayFitNow = true;
     else this.feed.mark(address);

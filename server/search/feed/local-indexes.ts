@@ -2,7 +2,7 @@
 
 import { Semaphore } from '../../../cluster/background/semaphore.js';
 import type { ClusterNode } from '../../../cluster/node.js';
-import { type Address, elementsOf } from '../../../cluster/ring/address.js';
+import { type Address, elementsOf, ownerKey } from '../../../cluster/ring/address.js';
 import type { ChangeListener } from '../../../cluster/storage/cache/record-observer.js';
 import { SCANS_MAX } from '../limits.js';
 import type { IndexRegistry } from '../registry/index-registry.js';
@@ -109,8 +109,8 @@ function listenerFor(indexes: readonly LocalIndex[]): ChangeListener {
   const table = new PrefixTable(indexes, ({ registered }) => registered.definition.prefixes);
   return (row) => {
     if (row.db !== db && row.db !== elementsOf(db)) return;
-    const { owner } = row.address;
-    table.forEach(owner.key, mark, owner);
+    const { address } = row;
+    table.forEach(ownerKey(address), mark, address);
   };
 }
 

@@ -12,13 +12,21 @@ import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
 import type { LargeHeader } from '../../../cluster/versioning/large-collection.js';
 import type { IndexDefinition } from '../definition/definition.js';
 import { FETCHES_PER_KEY_MAX, KEY_READ_BYTES, VISIBLE_SEARCH_ROWS } from '../limits.js';
-import { type ElementRows, type KeyReading, NO_VALUE, readKey, readPlainKey, visibleElement } from './key-reading.js';
+import type { FirstFields } from './first-fields.js';
+import {
+  type ElementRows,
+  type KeyReading,
+  type NamedRow,
+  NO_VALUE,
+  readKey,
+  readPlainKey,
+  visibleElement,
+} from './key-reading.js';
 
 export interface ReadSource {
   readonly node: Pick<ClusterNode, 'replica' | 'keyspaces' | 'clock'>;
   readonly definition: IndexDefinition;
-  /** By key: the field that last proved that a large hash is not empty. */
-  readonly knownFields: Map<string, string>;
+  readonly firstFields: FirstFields;
 }
 
 /** What the last attempt lacked. */
@@ -79,14 +87,12 @@ export class LocalRead implements ElementRows {
     return undefined;
   }
 
-  anyVisible(header: LargeHeader, held: KeyState): ObjectBytes | null | undefined {
-    const { knownFields } = this.source;
-    const { address } = this;
-    const name = knownFields.get(address.key);
+  firstVisible(header: LargeHeader, held: KeyState): NamedRow | null | undefined {
+    const name = this.source.firstFields.boundOf(this.address.key);
     if (name !== undefined) {
       const row = this.named([name])?.[0];
-      if (row === undefined || (row !== null && visibleElement(name, row, header, held) !== undefined)) return row;
-      knownFields.delete(address.key);
+      if (row === undefined) return undefined;
+      if (row !== null && visibleElement(name, row, header, held) !== undefined) return { name, row };
     }
     if (this.#hasNoVisibleRow || this.#isKnownEmpty(header)) return null;
     this.#lack = { header, held };
@@ -126,19 +132,21 @@ export class LocalRead implements ElementRows {
   }
 
   async #findVisible(header: LargeHeader, held: KeyState): Promise<void> {
-    const { knownFields, node } = this.source;
+    const { firstFields, node } = this.source;
     const { address } = this;
-    for (let from: string | undefined = ''; from !== undefined; ) {
-      const { elements, next } = await node.replica.elements.page(address, from, VISIBLE_SEARCH_ROWS);
-      const found = elements.find(({ name, object }) => visibleElement(name, object, header, held) !== undefined);
-      if (found !== undefined) {
-        knownFields.set(address.key, found.name);
-        this.#keep(address.element(found.name), found.object);
-        return;
+    const scan = async (start: string): Promise<string | undefined> => {
+      for (let from: string | undefined = start; from !== undefined; ) {
+        const { elements, next } = await node.replica.elements.page(address, from, VISIBLE_SEARCH_ROWS);
+        const found = elements.find(({ name, object }) => visibleElement(name, object, header, held) !== undefined);
+        if (found !== undefined) {
+          this.#keep(address.element(found.name), found.object);
+          return found.name;
+        }
+        from = next;
       }
-      from = next;
-    }
-    this.#hasNoVisibleRow = true;
+      return undefined;
+    };
+    this.#hasNoVisibleRow = !(await firstFields.advance(address.key, scan));
   }
 
   #storeFailed(error: unknown): void {

@@ -89,8 +89,11 @@ function readingsOf(node: VerifiedNode, { registered }: LocalIndex, rows: readon
     const own = elements.get(address.key) ?? new Map<string, Buffer>();
     const reading = readKey(definition, address.key, record, keyStateOf(node, address, record, nowMs), {
       named: (names) => names.map((name) => own.get(name) ?? null),
-      anyVisible: (header, held) =>
-        [...own].find(([name, row]) => visibleElement(name, row, header, held))?.[1] ?? null,
+      firstVisible: (header, held) => {
+        const visible = [...own].filter(([name, row]) => visibleElement(name, row, header, held));
+        const [first] = visible.map(([name, row]) => ({ name, row })).sort((a, b) => (a.name < b.name ? -1 : 1));
+        return first ?? null;
+      },
     });
     readings.set(address.key, { address, reading });
   }

@@ -7,6 +7,8 @@ import { ADVANCE_PHASES } from '../../../../cluster/services/time-advance.js';
 import { Replica } from '../../../../cluster/storage/replica/replica.js';
 import { ReplicaScans } from '../../../../cluster/storage/replica/replica-scans.js';
 import { DirtyKeys } from '../../../../server/search/feed/dirty-keys.js';
+import { NO_VALUE } from '../../../../server/search/feed/key-reading.js';
+import { LocalRead } from '../../../../server/search/feed/local-read.js';
 import { DocumentIndex } from '../../../../server/search/index/document-index.js';
 import { RETURNED_FIELDS_MAX } from '../../../../server/search/limits.js';
 import { SEED } from '../../../run-mode.js';
@@ -203,6 +205,63 @@ test.serial('keys and fields expire when the time advances, and return when a wr
     t.is(await both(), 'd:0,d:2 | d:2');
   });
 });
+
+test.serial('an expired key is an arrival, although its row no longer shows the deadline', async (t) => {
+  await onCluster(1, async (stage, client) => {
+    const { machine } = client;
+    await client.call(...CREATE);
+    await fill(client, 'd:', 2);
+    await client.call('PEXPIRE', 'd:0', 100);
+    t.deepEqual(await found(stage, machine), ['d:0', 'd:1']);
+    const { arrivals } = indexesOn(stage, machine);
+    const mark = arrivals.mark();
+    // As if a full cache had reaped it.
+    stubMethod(t, LocalRead.prototype, 'attempt', () => NO_VALUE);
+    await stage.sleep(SECOND_US);
+    t.deepEqual(await found(stage, machine), ['d:1']);
+    t.deepEqual(
+      arrivals.since(mark)?.map(({ key }) => key),
+      ['d:0'],
+    );
+  });
+});
+
+test.serial('so is a key that a scan no longer finds', async (t) => {
+  await onCluster(1, async (stage, client) => {
+    const { machine } = client;
+    await client.call(...CREATE);
+    await fill(client, 'd:', 1);
+    t.deepEqual(await found(stage, machine), ['d:0']);
+    const { arrivals } = indexesOn(stage, machine);
+    const mark = arrivals.mark();
+    stubMethod(t, DirtyKeys.prototype, 'add', () => false);
+    await client.call('DEL', 'd:0');
+    t.deepEqual(await found(stage, machine), []);
+    t.deepEqual(
+      arrivals.since(mark)?.map(({ key }) => key),
+      ['d:0'],
+    );
+  });
+});
+
+test.serial(
+  'replicas that have different fields of a large hash without indexed ones have different versions',
+  async (t) => {
+    await onCluster(1, async (stage, client) => {
+      await client.call(...CREATE);
+      await client.call('HSET', 'd:0', ...fields(600));
+      const index = indexOn(stage, client.machine, 'i');
+      const shard = indexesOn(stage, client.machine).shards.of(stage.cluster.small.cluster.addressOf('d:0'));
+      const versions = new Set<unknown>();
+      for (const first of ['f0', 'f1', 'f10', 'f100']) {
+        await client.call('HDEL', 'd:0', first);
+        await index.caughtUp();
+        versions.add(index.versions.find(shard, 'd:0')?.version);
+      }
+      t.is(versions.size, 4);
+    });
+  },
+);
 
 test.serial('evicted keys leave the index', async (t) => {
   await onCluster(1, async (stage, client) => {

@@ -10,6 +10,7 @@ import { type Command, itemsOf } from '../client.js';
 import { beforeFirst, COUNT, DOCUMENTS, type Scene, totalOf, withIndex } from './scene.js';
 
 const PADDING = 'x'.repeat(20_000);
+const ALL = ['FT.SEARCH', 'idx', '*', 'LIMIT', 0, 0];
 
 /** A key that the second node leads. */
 function remoteKey({ stage, machines }: Scene): string {
@@ -170,5 +171,27 @@ test.serial('a differing hash with too many fields to return fails no search tha
     await withheld(t, scene, ['HSET', key, 'state', 'old']);
     t.is(await totalOf(client), DOCUMENTS);
     t.is(coordinator.counters.differingKeys, 1);
+  });
+});
+
+test.serial('equal replicas agree on a large hash without indexed fields, whenever they first read it', async (t) => {
+  await withIndex(3, async ({ client, coordinator, machines, stage }) => {
+    await client.call('HSET', 'doc:x', 'm', PADDING, 'z', PADDING);
+    for (const write of [
+      ['HSET', 'doc:x', 'c', 1],
+      ['HDEL', 'doc:x', 'c'],
+      ['HSET', 'doc:x', 'a', 1],
+    ]) {
+      await stage.sleep(50_000);
+      await client.call(...write);
+    }
+    await stage.sleep(2_000_000);
+    await stage.cluster.stop(machines[2]);
+    machines[2].start();
+    await stage.sleep(5_000_000);
+    await stage.cluster.stop(machines[1]);
+    const before = coordinator.counters.differingKeys;
+    t.is(await totalOf(client, ALL), DOCUMENTS + 1);
+    t.is(coordinator.counters.differingKeys, before);
   });
 });
