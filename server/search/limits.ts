@@ -69,8 +69,8 @@ export const SCANS_MAX = 4;
 export const FETCHED_KEYS_MAX = 32;
 /** A key that still lacks rows after this many fetches is read with a quorum. */
 export const FETCHES_PER_KEY_MAX = 8;
-/** The page size in which a large hash without indexed fields is searched for any field. */
-export const VISIBLE_SEARCH_ROWS = 16;
+/** The page sizes in which a large hash without indexed fields is searched for any field. */
+export const VISIBLE_SEARCH_ROWS = { first: 16, later: 256 } as const;
 /** If the clock goes back further, keys that had expired are indexed again. */
 export const CLOCK_SETBACK_MS_MAX = 1000;
 /** A leaf of a `VersionTable`. */
@@ -78,6 +78,8 @@ export const LEAF_KEYS_MAX = 256;
 /** The memory of a key in a `VersionTable`, without its name, and of its deadline. */
 export const KEY_ENTRY_BYTES = 150;
 export const DEADLINE_BYTES = 24;
+/** The memory of a key in `FirstFields`, without the names of its fields. */
+export const FIRST_FIELD_BYTES = 150;
 /** After a rebuild has run out of memory, the next one waits this many times as long as that took. */
 export const REBUILD_PAUSE_FACTOR = 20;
 /** The other indexes must shrink by this share before a rebuild is worth trying. */

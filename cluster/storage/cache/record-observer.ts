@@ -36,9 +36,12 @@ export interface RecordObserver {
 
 /**
  * HOT PATH. Called with each `RecordObserver.changed`, in the middle of the write. It may keep only the row's address,
- * and must not use the replica.
+ * and must not use the replica. `record` is the new one, or undefined if the row is removed.
  */
-export type ChangeListener = (row: Pick<Address, 'db'> & { readonly address: Address }) => void;
+export type ChangeListener = (
+  row: Pick<Address, 'db'> & { readonly address: Address },
+  record: Buffer | undefined,
+) => void;
 
 export const UNOBSERVED: RecordObserver = {
   begin: () => undefined,

@@ -242,7 +242,7 @@ export class RecordWriter {
     const fingerprint = replaced === undefined ? 0 : versionFingerprint(replaced) | 0;
     const bytes = ENTRY_OVERHEAD_BYTES + key.length + record.length;
     const isCleanup = this.#isCleanup(address, replaced, record);
-    this.#changed(row, fingerprint, row.fingerprint);
+    this.#changed(row, fingerprint, row.fingerprint, record);
     if (replaced !== undefined) {
       const liveness = livenessOf(replaced);
       if (!this.#watermarks.isFlushed(db, replaced)) this.#counts.add(partition, db, liveness, -1);
@@ -448,7 +448,7 @@ export class RecordWriter {
     isCleanup: boolean,
   ): void {
     entry.fingerprint = versionFingerprint(record) | 0;
-    this.#changed(entry, fingerprint, entry.fingerprint);
+    this.#changed(entry, fingerprint, entry.fingerprint, record);
     this.#cache.wrote(entry, record, bytesBefore);
     this.#queue.changed(entry, bytesBefore);
     this.#countWritten(entry, entry.liveness, entry.bytes);
@@ -496,9 +496,9 @@ export class RecordWriter {
     if (seen.size > 0) this.#collections.hide(entry, seen);
   }
 
-  #changed(row: ObservedKey & { readonly address: Address }, before: number, after: number): void {
+  #changed(row: ObservedKey & { readonly address: Address }, before: number, after: number, record?: Buffer): void {
     this.#observer.changed(row, before, after);
-    this.rowChanged?.(row);
+    this.rowChanged?.(row, record);
   }
 
   #recordRemoval(entry: Entry, record: Buffer | undefined): void {

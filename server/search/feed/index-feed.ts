@@ -89,11 +89,12 @@ export class IndexFeed {
     return this.#round !== undefined || !this.isIndexed(partition) || this.#dirty.byKey.has(key);
   }
 
-  /** Takes the key's own row, or that of an element. */
-  mark(row: Address): void {
+  /** Takes the key's own row, or that of an element, with the record that was written. */
+  mark(row: Address, record?: Buffer): void {
     const { partition, owner: address } = row;
     const { firstFields } = this.keys;
-    if (address !== row && !firstFields.isEmpty) firstFields.noteWrite(address.key, elementName(row));
+    if (address !== row && record !== undefined && !firstFields.isEmpty)
+      firstFields.noteWrite(address.key, elementName(row), record);
     const state = this.#states[partition];
     if (state === STALE) return;
     const dirty = state === SCANNING ? this.#writtenInScan.get(partition) : this.#dirty;

@@ -49,7 +49,7 @@ export class IndexedKeys {
 
   get #ownBytes(): number {
     const { size, keyBytes } = this.versions;
-    return size * KEY_ENTRY_BYTES + keyBytes + this.deadlines.size * DEADLINE_BYTES;
+    return size * KEY_ENTRY_BYTES + keyBytes + this.deadlines.size * DEADLINE_BYTES + this.firstFields.bytes;
   }
 
   /**
@@ -61,6 +61,7 @@ export class IndexedKeys {
     const known = this.versions.find(shard, key);
     if (deadlines.lastMs > this.expiredUpToMs) this.expiredUpToMs = deadlines.lastMs;
     if (version === undefined) {
+      this.firstFields.forget(key);
       if (known === undefined) return;
       this.#noteChange(key, shard, known, reading);
       this.remove(known);

@@ -97,9 +97,9 @@ export class LocalIndex {
   }
 
   /** HOT PATH. Takes a row of a covered key. */
-  mark(address: Address): void {
+  mark(address: Address, record: Buffer | undefined): void {
     if (this.isReleased) this.mayFitNow = true;
-    else this.feed.mark(address);
+    else this.feed.mark(address, record);
   }
 
   start(): void {

@@ -107,13 +107,13 @@ export class LocalIndexes {
 function listenerFor(indexes: readonly LocalIndex[]): ChangeListener {
   const { db } = indexes[0].registered;
   const table = new PrefixTable(indexes, ({ registered }) => registered.definition.prefixes);
-  return (row) => {
+  return (row, record) => {
     if (row.db !== db && row.db !== elementsOf(db)) return;
     const { address } = row;
-    table.forEach(ownerKey(address), mark, address);
+    table.forEach(ownerKey(address), mark, address, record);
   };
 }
 
-function mark(index: LocalIndex, address: Address): void {
-  index.mark(address);
+function mark(index: LocalIndex, address: Address, record: Buffer | undefined): void {
+  index.mark(address, record);
 }

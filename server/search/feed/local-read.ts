@@ -40,7 +40,7 @@ export class LocalRead implements ElementRows {
   #lack: Lack | undefined;
   #fetches = 0;
   #hasFailed = false;
-  #hasNoVisibleRow = false;
+  #pageRows: number = VISIBLE_SEARCH_ROWS.first;
 
   /** `record` is the key's own row, if the caller has it. */
   constructor(
@@ -88,13 +88,14 @@ export class LocalRead implements ElementRows {
   }
 
   firstVisible(header: LargeHeader, held: KeyState): NamedRow | null | undefined {
-    const name = this.source.firstFields.boundOf(this.address.key);
+    const name = this.source.firstFields.boundOf(this.address.key, header, held.nowMs);
+    if (name === null) return null;
     if (name !== undefined) {
       const row = this.named([name])?.[0];
       if (row === undefined) return undefined;
       if (row !== null && visibleElement(name, row, header, held) !== undefined) return { name, row };
     }
-    if (this.#hasNoVisibleRow || this.#isKnownEmpty(header)) return null;
+    if (this.#isKnownEmpty(header)) return null;
     this.#lack = { header, held };
     return undefined;
   }
@@ -131,22 +132,17 @@ export class LocalRead implements ElementRows {
     });
   }
 
-  async #findVisible(header: LargeHeader, held: KeyState): Promise<void> {
+  /** Reads one page, so that a key with very many invisible rows becomes unsure instead of delaying the round. */
+  #findVisible(header: LargeHeader, held: KeyState): Promise<void> {
     const { firstFields, node } = this.source;
     const { address } = this;
-    const scan = async (start: string): Promise<string | undefined> => {
-      for (let from: string | undefined = start; from !== undefined; ) {
-        const { elements, next } = await node.replica.elements.page(address, from, VISIBLE_SEARCH_ROWS);
-        const found = elements.find(({ name, object }) => visibleElement(name, object, header, held) !== undefined);
-        if (found !== undefined) {
-          this.#keep(address.element(found.name), found.object);
-          return found.name;
-        }
-        from = next;
-      }
-      return undefined;
-    };
-    this.#hasNoVisibleRow = !(await firstFields.advance(address.key, scan));
+    return firstFields.advance(address.key, header, node.clock, async (from) => {
+      const { elements, next } = await node.replica.elements.page(address, from, this.#pageRows);
+      const found = elements.find(({ name, object }) => visibleElement(name, object, header, held) !== undefined);
+      if (found === undefined) this.#pageRows = VISIBLE_SEARCH_ROWS.later;
+      else this.#keep(address.element(found.name), found.object);
+      return found?.name ?? next ?? null;
+    });
   }
 
   #storeFailed(error: unknown): void {

@@ -21,7 +21,7 @@ export class PrefixTable<T> {
   }
 
   /** Visits each owner at most once. */
-  forEach<A>(key: string, visit: (owner: T, argument: A) => void, argument: A): void {
+  forEach<A, B>(key: string, visit: (owner: T, first: A, second: B) => void, first: A, second: B): void {
     const rows = this.#rows;
     let [low, high] = [0, rows.length];
     while (low < high) {
@@ -31,7 +31,7 @@ export class PrefixTable<T> {
     }
     // Every prefix of the key is also a prefix of the last row that is not after the key.
     for (let row = low === 0 ? undefined : longestOf(rows[low - 1], key); row !== undefined; row = row.parent)
-      for (const owner of row.owners) visit(owner, argument);
+      for (const owner of row.owners) visit(owner, first, second);
   }
 }
 

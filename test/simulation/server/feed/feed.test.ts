@@ -32,7 +32,7 @@ test.serial('the simulation finds an ignored deadline', async (t) => {
 test.serial('the simulation finds a missed element row', async (t) => {
   const { onRowChanged } = Replica.prototype;
   stubMethod(t, Replica.prototype, 'onRowChanged', function (this: Replica, listener) {
-    onRowChanged.call(this, listener && ((row) => isElement(row) || listener(row)));
+    onRowChanged.call(this, listener && ((row, record) => isElement(row) || listener(row, record)));
   });
   t.true(await isFound());
 });

@@ -4,13 +4,15 @@ import test from 'ava';
 import type { ClusterNode } from '../../../../cluster/node.js';
 import { StoreError } from '../../../../cluster/ports/store.js';
 import { ADVANCE_PHASES } from '../../../../cluster/services/time-advance.js';
+import { Elements } from '../../../../cluster/storage/replica/elements.js';
 import { Replica } from '../../../../cluster/storage/replica/replica.js';
 import { ReplicaScans } from '../../../../cluster/storage/replica/replica-scans.js';
 import { DirtyKeys } from '../../../../server/search/feed/dirty-keys.js';
+import { IndexFeed } from '../../../../server/search/feed/index-feed.js';
 import { NO_VALUE } from '../../../../server/search/feed/key-reading.js';
 import { LocalRead } from '../../../../server/search/feed/local-read.js';
 import { DocumentIndex } from '../../../../server/search/index/document-index.js';
-import { RETURNED_FIELDS_MAX } from '../../../../server/search/limits.js';
+import { FETCHES_PER_KEY_MAX, RETURNED_FIELDS_MAX } from '../../../../server/search/limits.js';
 import { SEED } from '../../../run-mode.js';
 import type { Machine } from '../../machine.js';
 import { ROW } from '../../small-cluster.js';
@@ -39,8 +41,8 @@ function fill(client: Client, prefix: string, count: number): Promise<unknown> {
   return client.pipeline(Array.from({ length: count }, (_, at) => ['HSET', prefix + at, 't', 'red', 'n', at]));
 }
 
-function fields(count: number): (string | number)[] {
-  return Array.from({ length: count }, (_, at) => [`f${at}`, at]).flat();
+function fields(count: number, prefix = 'f'): (string | number)[] {
+  return Array.from({ length: count }, (_, at) => [prefix + at, at]).flat();
 }
 
 async function found(stage: Stage, machine: Machine, query = '*'): Promise<string[]> {
@@ -259,6 +261,76 @@ test.serial(
         versions.add(index.versions.find(shard, 'd:0')?.version);
       }
       t.is(versions.size, 4);
+    });
+  },
+);
+
+test.serial('a new header can show an earlier first field, whose row was written before', async (t) => {
+  await onCluster(3, async (stage, client) => {
+    const { machines } = stage.cluster.small;
+    // A round may run between the staged rows and their header.
+    const { mark } = IndexFeed.prototype;
+    stubMethod(t, IndexFeed.prototype, 'mark', function (this: IndexFeed, ...args) {
+      mark.apply(this, args);
+      void Promise.resolve().then(() => this.catchUp());
+    });
+    await client.call(...CREATE);
+    await client.call('HSET', 'd:0', ...fields(600, 'm'));
+    await client.call('HSET', 'source', ...fields(3000, 'a'), ...fields(600, 'm'));
+    await stage.sleep(SECOND_US);
+    await client.call('COPY', 'source', 'd:0', 'REPLACE');
+    await stage.sleep(SECOND_US);
+    for (const machine of machines) {
+      t.deepEqual(await found(stage, machine), ['d:0']);
+      t.deepEqual(indexErrors(stage, machine), []);
+    }
+  });
+});
+
+test.serial('a round does not wait for a scan of many hidden rows, and later rounds complete it', async (t) => {
+  await onCluster(1, async (stage, client) => {
+    await client.call('HSET', 'd:0', ...fields(6000));
+    await client.pipeline([
+      ['DEL', 'd:0'],
+      ['HSET', 'd:0', ...fields(600, 'z')],
+    ]);
+    let pages = 0;
+    const { page } = Elements.prototype;
+    stubMethod(t, Elements.prototype, 'page', function (this: Elements, ...args) {
+      pages++;
+      return page.apply(this, args);
+    });
+    await client.call(...CREATE);
+    const search = async () => (await client.call('FT.SEARCH', 'i', '*', 'NOCONTENT')).value;
+    t.regex(JSON.stringify(await search()), /d:0/);
+    t.true(pages <= 2 * FETCHES_PER_KEY_MAX, `${pages} pages were read`);
+    for (let round = 0; round < 10; round++) {
+      await stage.sleep(SECOND_US / 2);
+      t.regex(JSON.stringify(await search()), /d:0/);
+    }
+    t.deepEqual(await indexOn(stage, client.machine, 'i').caughtUp(), []);
+    t.deepEqual(indexErrors(stage, client.machine), []);
+  });
+});
+
+test.serial(
+  'a deletion before the first field causes no scan, and the name of that field counts as memory',
+  async (t) => {
+    await onCluster(1, async (stage, client) => {
+      const long = 'b'.repeat(10_000);
+      await client.call(...CREATE);
+      await client.call('HSET', 'd:0', 'a', 1, long, 1, ...fields(600));
+      await client.call('HDEL', 'd:0', 'a');
+      await found(stage, client.machine);
+      const { feed } = indexOn(stage, client.machine, 'i');
+      const { bytes } = feed.keys;
+      stubMethod(t, Elements.prototype, 'page', () => assert.fail('the feed has scanned the hash'));
+      const row = stage.cluster.small.cluster.addressOf('d:0').element('a');
+      feed.mark(row, nodeOf(client.machine).replica.inspect(row) ?? assert.fail('the tombstone is not cached'));
+      t.deepEqual(await found(stage, client.machine), ['d:0']);
+      await client.call('DEL', 'd:0');
+      t.deepEqual(await found(stage, client.machine), []);
+      t.deepEqual([bytes - feed.keys.bytes > long.length, feed.keys.firstFields.bytes], [true, 0]);
     });
   },
 );

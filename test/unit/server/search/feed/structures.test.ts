@@ -1,7 +1,9 @@
 /** Compares the data structures of the feed with simple models. */
 import test from 'ava';
+import type { LargeHeader } from '../../../../../cluster/versioning/large-collection.js';
 import { ArrivalLog } from '../../../../../server/search/feed/arrival-log.js';
 import { DeadlineHeap } from '../../../../../server/search/feed/deadline-heap.js';
+import { FirstFields } from '../../../../../server/search/feed/first-fields.js';
 import { hashOfKey, mixed } from '../../../../../server/search/feed/hashing.js';
 import { PrefixTable } from '../../../../../server/search/feed/prefix-table.js';
 import {
@@ -94,7 +96,7 @@ test('a prefix table visits each owner of a matching prefix once', (t) => {
     const table = new PrefixTable([...owners.keys()], (at) => owners[at]);
     const key = word() + word();
     const visited: number[] = [];
-    table.forEach(key, (at, all) => all.push(at), visited);
+    table.forEach(key, (at, all) => all.push(at), visited, undefined);
     t.deepEqual(
       visited.sort(),
       [...owners.keys()].filter((at) => owners[at].some((prefix) => key.startsWith(prefix))),
@@ -116,4 +118,14 @@ test('an arrival log returns all keys since a recent mark, and never a part of t
   const last = log.mark();
   for (let left = 3 * kept; left > 0; left--) log.add(arrival);
   t.deepEqual([log.since(last), log.since(log.mark())], [undefined, []]);
+});
+
+test('the bound of a first field lapses if the clock goes back', async (t) => {
+  const header: LargeHeader = { type: 'hash', hidden: new Map(), grownFrom: new Map() };
+  const firstFields = new FirstFields();
+  await firstFields.advance('k', header, { nowMs: () => 1000 }, async () => 'm');
+  t.deepEqual(
+    [1000, 2000, 999].map((nowMs) => firstFields.boundOf('k', header, nowMs)),
+    ['m', 'm', undefined],
+  );
 });
