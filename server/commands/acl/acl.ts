@@ -7,7 +7,7 @@ import { integerOf, keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, runSubcommand } from '../command.js';
 import { fail, wrongArity } from '../command-error.js';
 import { replyAfterBroadcast } from '../errors.js';
-import { withBarrier } from '../pipeline-barrier.js';
+import { withBarrier } from '../ordering/pipeline-barrier.js';
 import { binary, OK, respond } from '../reply.js';
 import { HELP_ROW, subcommandError } from '../subcommand-help.js';
 import { logEntryReply, userReply } from './acl-replies.js';

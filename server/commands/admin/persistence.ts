@@ -5,7 +5,7 @@ import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { respondLater } from '../late-replies.js';
-import { withBarrier } from '../pipeline-barrier.js';
+import { withBarrier } from '../ordering/pipeline-barrier.js';
 import { OK, respond, simple } from '../reply.js';
 import { saveDump } from '../saves/save-dump.js';
 

@@ -2,10 +2,10 @@ import { sleep } from '../../../cluster/ports/timers.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { hasWriteInFlight } from '../dispatch/writes.js';
 import { respond } from '../reply.js';
 import { isNodeScopedFor } from '../scan-scope.js';
 import type { Server } from '../server.js';
-import { hasWriteInFlight } from '../writes.js';
 import { runSave } from './persistence.js';
 
 function time({ job, slot }: Call) {

@@ -8,7 +8,7 @@ import { ACQUIRE } from '../../protocol/catalog/order-class.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, catching } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
-import { areSettingsUnused } from '../pipeline-barrier.js';
+import { areSettingsUnused } from '../ordering/pipeline-barrier.js';
 import { binary, OK, respond, setOf } from '../reply.js';
 
 const ONE_REDIRECT = 'ERR A client can only redirect to a single other client';

@@ -11,7 +11,7 @@ import { integerOf, keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, wrongArity } from '../command-error.js';
 import { MODULES } from '../modules.js';
-import { changingSettings } from '../pipeline-barrier.js';
+import { changingSettings } from '../ordering/pipeline-barrier.js';
 import { OK, respond, simple } from '../reply.js';
 import type { Server } from '../server.js';
 

@@ -23,12 +23,12 @@ import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { checkKeys } from '../arguments/key-argument.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
 import { CommandError, fail } from '../command-error.js';
+import { homeErrorOfRequest } from '../dispatch/home-check.js';
 import { errorOf } from '../errors.js';
 import { ForwardedJob, type Request } from '../forwarding/forwarded-job.js';
 import type { JobResult } from '../forwarding/job-message.js';
 import { ScriptRecord } from '../forwarding/script-record.js';
 import { Gather } from '../gather.js';
-import { homeErrorOfRequest } from '../home-check.js';
 import { readRow } from '../key-access.js';
 import {
   ABSENT_STATE,
@@ -41,7 +41,7 @@ import {
 } from '../key-state.js';
 import { expectWorkFor, isLargeJob, transactLarge, UNLOCKED_MAX } from '../large-job.js';
 import { insertLateReplies } from '../late-replies.js';
-import { beginInOrder, isShortWatch } from '../ordering.js';
+import { beginInOrder, isShortWatch } from '../ordering/ordering.js';
 import { type Program, runProgram, type Steps } from '../program.js';
 import { afterLookups, outboxSender } from '../pubsub/publish.js';
 import { OK, respond } from '../reply.js';

@@ -10,7 +10,7 @@ import { parseScriptShebang } from '../../scripting/shebang.js';
 import { keyword } from '../arguments/words.js';
 import type { Call, CommandRow } from '../command.js';
 import { fail } from '../command-error.js';
-import { hasFullOrder } from '../full-order.js';
+import { hasFullOrder } from '../ordering/full-order.js';
 import type { Server } from '../server.js';
 
 const SCRIPTS_MAX = 64;

@@ -2,7 +2,7 @@ import type { Failure } from '../../../cluster/failure.js';
 import type { Audience, ChannelKind } from '../../../cluster/services/pubsub/topics.js';
 import type { Outgoing } from '../../net/connection/transaction.js';
 import type { Call, CommandRow, Handler } from '../command.js';
-import { hasFullOrder } from '../full-order.js';
+import { hasFullOrder } from '../ordering/full-order.js';
 import { respond } from '../reply.js';
 import { respondWithCounts } from './shard-counts.js';
 

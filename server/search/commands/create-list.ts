@@ -2,7 +2,7 @@
 
 import type { Call, CommandRow, Handler } from '../../commands/command.js';
 import { fail } from '../../commands/command-error.js';
-import { withBarrier } from '../../commands/pipeline-barrier.js';
+import { withBarrier } from '../../commands/ordering/pipeline-barrier.js';
 import { OK, type Reply, setOf } from '../../commands/reply.js';
 import { parseDefinition } from '../definition/parse-definition.js';
 import { INDEX_EXISTS } from '../registry/index-registry.js';

@@ -6,7 +6,7 @@ import { CombinedOutcome } from '../../../cluster/quorum/outcome.js';
 import type { Call, CommandRow } from '../../commands/command.js';
 import { fail, wrongArity } from '../../commands/command-error.js';
 import { DELETE } from '../../commands/key-access.js';
-import { withBarrier } from '../../commands/pipeline-barrier.js';
+import { withBarrier } from '../../commands/ordering/pipeline-barrier.js';
 import { binary, OK, type Reply } from '../../commands/reply.js';
 import { KEYS_PER_BATCH } from '../../net/connection/limits.js';
 import { ArgumentCursor } from '../definition/argument-cursor.js';

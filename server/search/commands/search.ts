@@ -2,7 +2,7 @@
 
 import { type Call, type CommandRow, finish, type Handler } from '../../commands/command.js';
 import { CommandError, fail } from '../../commands/command-error.js';
-import { hasFullOrder } from '../../commands/full-order.js';
+import { hasFullOrder } from '../../commands/ordering/full-order.js';
 import { ACQUIRE, RELEASE } from '../../protocol/catalog/order-class.js';
 import type { SizedResult } from '../coordination/coordinator.js';
 import { CANCELLED } from '../feed/work-scheduler.js';

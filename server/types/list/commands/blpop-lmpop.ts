@@ -1,7 +1,8 @@
 /** `LMPOP`, `BLPOP`, `BRPOP` and `BLMPOP`: atomically pop from the first non-empty list. */
+
+import { blockingPop, multiPop, withKey } from '../../../commands/blocking/pop-first.js';
 import type { CommandRow } from '../../../commands/command.js';
 import { type FunctionCall, functionOf } from '../../../commands/function-call.js';
-import { blockingPop, multiPop, withKey } from '../../../commands/pop-first.js';
 import { ENDS, type End } from './lmove.js';
 import { POPS, PUSHES } from './lpush-lpop.js';
 import { indexCommands } from './lrange-lset-lrem.js';

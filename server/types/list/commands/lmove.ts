@@ -2,8 +2,8 @@
 import type { Keys } from '../../../../cluster/executor/keys.js';
 import { checkKey } from '../../../commands/arguments/key-argument.js';
 import { keyword } from '../../../commands/arguments/words.js';
-import { type Attempt, attemptOnce, ignoreIfWaiting, type TurnAt } from '../../../commands/attempt.js';
-import { attemptOrWait, retainCall, timeoutOf } from '../../../commands/blocking.js';
+import { type Attempt, attemptOnce, ignoreIfWaiting, type TurnAt } from '../../../commands/blocking/attempt.js';
+import { attemptOrWait, retainCall, timeoutOf } from '../../../commands/blocking/blocking.js';
 import type { Call, CommandRow, Handler } from '../../../commands/command.js';
 import { CommandError, caught, fail, SYNTAX_ERROR } from '../../../commands/command-error.js';
 import { bulkIn, callNow, isEmptyReply } from '../../../commands/function-call.js';

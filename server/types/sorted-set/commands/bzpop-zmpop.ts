@@ -1,8 +1,8 @@
 /** `ZMPOP`, `BZPOPMIN`, `BZPOPMAX` and `BZMPOP`: atomically pop from the first non-empty sorted set. */
 
+import { blockingPop, multiPop, withKey } from '../../../commands/blocking/pop-first.js';
 import type { CommandRow } from '../../../commands/command.js';
 import { type FunctionCall, functionOf } from '../../../commands/function-call.js';
-import { blockingPop, multiPop, withKey } from '../../../commands/pop-first.js';
 import { namedFunction } from '../../../datatypes/key-function.js';
 import { zaddCommands } from './zadd-zincrby-zrem.js';
 import { POPPING_COST, popPairs, zpopCommands } from './zpopmin-zpopmax.js';

@@ -8,7 +8,7 @@ import type { Address } from '../../../../cluster/ring/address.js';
 import { MISSING, UNKNOWN } from '../../../../cluster/services/blocking/key-versions.js';
 import { READS_PER_STEP } from '../../../../cluster/services/blocking/limits.js';
 import type { ObjectBytes } from '../../../../cluster/versioning/codec.js';
-import type { Survey } from '../../../commands/blocking-attempts.js';
+import type { Survey } from '../../../commands/blocking/blocking-attempts.js';
 import type { Call } from '../../../commands/command.js';
 import { CommandError } from '../../../commands/command-error.js';
 import { callAll, type FunctionCall, readAll, SHARED_READ } from '../../../commands/function-call.js';

@@ -15,9 +15,9 @@ import {
   replyOf as attemptReplyOf,
   isNotNext,
   type TurnAt,
-} from '../../../commands/attempt.js';
-import { addressesOf, attemptOrWait, retainCall } from '../../../commands/blocking.js';
-import type { AttemptSpec } from '../../../commands/blocking-attempts.js';
+} from '../../../commands/blocking/attempt.js';
+import { addressesOf, attemptOrWait, retainCall } from '../../../commands/blocking/blocking.js';
+import type { AttemptSpec } from '../../../commands/blocking/blocking-attempts.js';
 import { type Call, type CommandRow, finish } from '../../../commands/command.js';
 import { CommandError } from '../../../commands/command-error.js';
 import {

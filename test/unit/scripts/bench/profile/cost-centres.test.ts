@@ -14,7 +14,7 @@ test("a function's cost centre is determined by its source file", (t) => {
     ['server/protocol/resp/request-reader.js', 'parse requests'],
     ['server/protocol/resp/reply-buffer.js', 'replies'],
     ['server/net/connection/client-scheduler.js', 'client connections'],
-    ['server/commands/dispatch.js', 'dispatch, commands'],
+    ['server/commands/dispatch/dispatch.js', 'dispatch, commands'],
     ['server/protocol/catalog/command-table.js', 'dispatch, commands'],
     ['server/monitoring/node/command-timings.js', 'dispatch, commands'],
     ['cluster/quorum/replicate.js', 'coordinator, writes'],

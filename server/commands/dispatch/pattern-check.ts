@@ -2,8 +2,8 @@
  * Refuses a key that a placement pattern matches, at a founder that has not yet met another node. It may have lost its
  * disk, and its cluster may place the key elsewhere.
  */
-import { type DescribedCommand, keyPositions } from '../protocol/catalog/described-command.js';
-import type { Server } from './server.js';
+import { type DescribedCommand, keyPositions } from '../../protocol/catalog/described-command.js';
+import type { Server } from '../server.js';
 
 const UNCONFIRMED = 'CLUSTERDOWN this node cannot place the key until it has reached another node of its cluster';
 

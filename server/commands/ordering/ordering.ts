@@ -3,20 +3,20 @@
  * keys is delayed on its own. Any other holds back the connection's later requests while it waits.
  */
 
-import { binaryText } from '../../cluster/bytes/short-bytes.js';
-import type { Address } from '../../cluster/ring/address.js';
-import { AFTER_ALL, type FenceKind } from '../net/connection/command-order.js';
-import type { Joinable } from '../net/connection/delayed-commands.js';
-import { DELAYED_KEYS_MAX } from '../net/connection/limits.js';
-import type { Command } from '../protocol/catalog/command-table.js';
-import { keyPositions } from '../protocol/catalog/described-command.js';
-import { ACQUIRE, type OrderClass, RELEASE } from '../protocol/catalog/order-class.js';
-import { usesOnlyDeclaredKeys } from '../scripting/declared-keys.js';
-import { passesSearches } from '../search/commands/connection-searches.js';
-import type { Call } from './command.js';
-import { isPortable, isScript } from './forwarding/job-forwarding.js';
+import { binaryText } from '../../../cluster/bytes/short-bytes.js';
+import type { Address } from '../../../cluster/ring/address.js';
+import { AFTER_ALL, type FenceKind } from '../../net/connection/command-order.js';
+import type { Joinable } from '../../net/connection/delayed-commands.js';
+import { DELAYED_KEYS_MAX } from '../../net/connection/limits.js';
+import type { Command } from '../../protocol/catalog/command-table.js';
+import { keyPositions } from '../../protocol/catalog/described-command.js';
+import { ACQUIRE, type OrderClass, RELEASE } from '../../protocol/catalog/order-class.js';
+import { usesOnlyDeclaredKeys } from '../../scripting/declared-keys.js';
+import { passesSearches } from '../../search/commands/connection-searches.js';
+import type { Call } from '../command.js';
+import { isPortable, isScript } from '../forwarding/job-forwarding.js';
+import { knownScriptOf } from '../scripting/eval-script.js';
 import { hasFullOrder } from './full-order.js';
-import { knownScriptOf } from './scripting/eval-script.js';
 
 /**
  * Commands without keys that wait for no others. Most use neither data nor state that a delayed command needs. `EXEC`,

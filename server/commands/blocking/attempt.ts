@@ -1,17 +1,17 @@
 /** A single non-blocking attempt of a command that pops or reads from its keys if data is available. */
 
-import type { PopTurn } from '../../cluster/collections/pop-turn.js';
-import type { Keys, TransactionBody } from '../../cluster/executor/keys.js';
-import { toRead } from '../../cluster/executor/locked-key.js';
-import type { Failure } from '../../cluster/failure.js';
-import type { Address } from '../../cluster/ring/address.js';
-import { NOT_NEXT } from '../datatypes/key-type.js';
-import { type Call, finish } from './command.js';
-import { asCommandError, CommandError } from './command-error.js';
-import { errorOf } from './errors.js';
-import { transactCommand } from './forwarding/forwarded-job.js';
-import { type Program, runProgram } from './program.js';
-import { encoded, type Reply } from './reply.js';
+import type { PopTurn } from '../../../cluster/collections/pop-turn.js';
+import type { Keys, TransactionBody } from '../../../cluster/executor/keys.js';
+import { toRead } from '../../../cluster/executor/locked-key.js';
+import type { Failure } from '../../../cluster/failure.js';
+import type { Address } from '../../../cluster/ring/address.js';
+import { NOT_NEXT } from '../../datatypes/key-type.js';
+import { type Call, finish } from '../command.js';
+import { asCommandError, CommandError } from '../command-error.js';
+import { errorOf } from '../errors.js';
+import { transactCommand } from '../forwarding/forwarded-job.js';
+import { type Program, runProgram } from '../program.js';
+import { encoded, type Reply } from '../reply.js';
 
 /** The encoded reply, an error, or undefined if no data was available. */
 export type AttemptResult = Buffer | undefined | CommandError;

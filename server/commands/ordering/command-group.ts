@@ -3,18 +3,18 @@
  * commands on one key or, with `command-order full`, any that wait behind one another.
  */
 
-import { binaryText, hasSameBytes } from '../../cluster/bytes/short-bytes.js';
-import { toRead, type WantedKey } from '../../cluster/executor/locked-key.js';
-import type { Address } from '../../cluster/ring/address.js';
-import { AFTER_ALL } from '../net/connection/command-order.js';
-import type { Joinable, OrderedReply } from '../net/connection/delayed-commands.js';
-import { JOINED_COMMANDS_MAX } from '../net/connection/limits.js';
-import type { Command } from '../protocol/catalog/command-table.js';
-import { ACQUIRE, RELEASE } from '../protocol/catalog/order-class.js';
-import { passesSearches } from '../search/commands/connection-searches.js';
-import type { Call } from './command.js';
-import { ForwardedJob, type Request } from './forwarding/forwarded-job.js';
-import { isPortable, isScript, mayTakeLong } from './forwarding/job-forwarding.js';
+import { binaryText, hasSameBytes } from '../../../cluster/bytes/short-bytes.js';
+import { toRead, type WantedKey } from '../../../cluster/executor/locked-key.js';
+import type { Address } from '../../../cluster/ring/address.js';
+import { AFTER_ALL } from '../../net/connection/command-order.js';
+import type { Joinable, OrderedReply } from '../../net/connection/delayed-commands.js';
+import { JOINED_COMMANDS_MAX } from '../../net/connection/limits.js';
+import type { Command } from '../../protocol/catalog/command-table.js';
+import { ACQUIRE, RELEASE } from '../../protocol/catalog/order-class.js';
+import { passesSearches } from '../../search/commands/connection-searches.js';
+import type { Call } from '../command.js';
+import { ForwardedJob, type Request } from '../forwarding/forwarded-job.js';
+import { isPortable, isScript, mayTakeLong } from '../forwarding/job-forwarding.js';
 import { hasFullOrder, locksInFullOrder } from './full-order.js';
 import { type Admitted, runJoined } from './joined-commands.js';
 import { delay, delayableKeys, type Start, usesOtherDatabase } from './ordering.js';

@@ -1,8 +1,8 @@
 /** Checks a command against the permissions of its user. */
 
-import { denialReason } from '../acl/permission.js';
-import type { Command } from '../protocol/catalog/command-table.js';
-import type { Call } from './command.js';
+import { denialReason } from '../../acl/permission.js';
+import type { Command } from '../../protocol/catalog/command-table.js';
+import type { Call } from '../command.js';
 
 const LOGIN_NEEDED = 'NOAUTH Authentication required.';
 const REVOKED_BEFORE_EXEC =

@@ -3,22 +3,22 @@
  * (`cluster/services/blocking/README.md`).
  */
 
-import { chunksOf } from '../../cluster/bytes/chunks.js';
-import type { PopTurn } from '../../cluster/collections/pop-turn.js';
-import { endOfTick } from '../../cluster/ports/timers.js';
-import type { Address } from '../../cluster/ring/address.js';
-import type { Contested } from '../../cluster/services/blocking/blocked-clients.js';
-import { READS_PER_STEP } from '../../cluster/services/blocking/limits.js';
-import { type CollectionType, decodeCollection } from '../../cluster/versioning/collection.js';
-import { soleValue } from '../../cluster/versioning/encoded.js';
-import { COUNTERS_PER_MS } from '../../cluster/versioning/hybrid-clock.js';
-import { COLLECTION } from '../../cluster/versioning/kinds.js';
+import { chunksOf } from '../../../cluster/bytes/chunks.js';
+import type { PopTurn } from '../../../cluster/collections/pop-turn.js';
+import { endOfTick } from '../../../cluster/ports/timers.js';
+import type { Address } from '../../../cluster/ring/address.js';
+import type { Contested } from '../../../cluster/services/blocking/blocked-clients.js';
+import { READS_PER_STEP } from '../../../cluster/services/blocking/limits.js';
+import { type CollectionType, decodeCollection } from '../../../cluster/versioning/collection.js';
+import { soleValue } from '../../../cluster/versioning/encoded.js';
+import { COUNTERS_PER_MS } from '../../../cluster/versioning/hybrid-clock.js';
+import { COLLECTION } from '../../../cluster/versioning/kinds.js';
+import type { Call } from '../command.js';
+import { CommandError } from '../command-error.js';
+import { callAll, type FunctionCall, integerIn, SHARED_READ } from '../function-call.js';
+import { runProgram } from '../program.js';
+import { hasVisibleValue } from '../visible-sibling.js';
 import { type Attempt, type AttemptResult, attemptInTransaction, isNotNext, type TurnAt } from './attempt.js';
-import type { Call } from './command.js';
-import { CommandError } from './command-error.js';
-import { callAll, type FunctionCall, integerIn, SHARED_READ } from './function-call.js';
-import { runProgram } from './program.js';
-import { hasVisibleValue } from './visible-sibling.js';
 
 /** Up to this many keys are popped one after another, without first reading their sizes. */
 const POP_WITHOUT_READ_MAX = 2;

@@ -2,10 +2,10 @@
  * Refuses a write command on a key whose home is another site, even if it would change nothing. Otherwise a lock or an
  * empty queue would appear to work at the wrong site.
  */
-import type { Failure } from '../../cluster/failure.js';
-import { type DescribedCommand, keyFlags, keyPositions } from '../protocol/catalog/described-command.js';
-import { failureText } from './errors.js';
-import type { Server } from './server.js';
+import type { Failure } from '../../../cluster/failure.js';
+import { type DescribedCommand, keyFlags, keyPositions } from '../../protocol/catalog/described-command.js';
+import { failureText } from '../errors.js';
+import type { Server } from '../server.js';
 
 /** Checks a request that has waited in a transaction or for data, during which its home may have moved. */
 export function homeErrorOfRequest(server: Server, args: readonly Buffer[]): string | undefined {

@@ -1,18 +1,18 @@
 /** HOT PATH. Runs several commands of a connection as one job. Each gets its own reply. */
 
-import type { TransactionBody } from '../../cluster/executor/keys.js';
-import type { WantedKey } from '../../cluster/executor/locked-key.js';
-import type { Failure } from '../../cluster/failure.js';
-import { Caller } from '../net/connection/job-context.js';
-import type { Outgoing } from '../net/connection/transaction.js';
-import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
-import type { Call } from './command.js';
-import { replyIfFailed } from './errors.js';
-import { type ForwardedJob, type Request, sendReply } from './forwarding/forwarded-job.js';
-import { isScript } from './forwarding/job-forwarding.js';
-import { runRequests } from './forwarding/run-requests.js';
-import { ScriptRecord } from './forwarding/script-record.js';
-import { afterLookups, outboxSender } from './pubsub/publish.js';
+import type { TransactionBody } from '../../../cluster/executor/keys.js';
+import type { WantedKey } from '../../../cluster/executor/locked-key.js';
+import type { Failure } from '../../../cluster/failure.js';
+import { Caller } from '../../net/connection/job-context.js';
+import type { Outgoing } from '../../net/connection/transaction.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
+import type { Call } from '../command.js';
+import { replyIfFailed } from '../errors.js';
+import { type ForwardedJob, type Request, sendReply } from '../forwarding/forwarded-job.js';
+import { isScript } from '../forwarding/job-forwarding.js';
+import { runRequests } from '../forwarding/run-requests.js';
+import { ScriptRecord } from '../forwarding/script-record.js';
+import { afterLookups, outboxSender } from '../pubsub/publish.js';
 
 export interface Admitted extends Request {
   readonly call: Call;

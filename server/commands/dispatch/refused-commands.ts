@@ -3,14 +3,14 @@
  * then gets Redis's `WRONGTYPE`.
  */
 
-import { WRONG_TYPE } from '../../cluster/updates/update-kind.js';
-import { denialOf } from '../acl/permission.js';
-import type { CommandTable } from '../protocol/catalog/command-table.js';
-import { REFUSED_TYPES } from '../types/refused-types.js';
-import { isKeyAllowed } from './arguments/key-argument.js';
-import { type Call, refuse } from './command.js';
-import { withBarrier } from './pipeline-barrier.js';
-import { visibleType } from './visible-sibling.js';
+import { WRONG_TYPE } from '../../../cluster/updates/update-kind.js';
+import { denialOf } from '../../acl/permission.js';
+import type { CommandTable } from '../../protocol/catalog/command-table.js';
+import { REFUSED_TYPES } from '../../types/refused-types.js';
+import { isKeyAllowed } from '../arguments/key-argument.js';
+import { type Call, refuse } from '../command.js';
+import { withBarrier } from '../ordering/pipeline-barrier.js';
+import { visibleType } from '../visible-sibling.js';
 
 /** Whether the unknown command is of such a type, and its client could ask right now whether the key exists. */
 export function mayCheckKey({ server, connection, job, args }: Call, commands: CommandTable): boolean {

@@ -4,18 +4,18 @@
  * Write commands not listed here are already atomic.
  */
 
-import type { TransactionBody } from '../../cluster/executor/keys.js';
-import { STRICT_KEYS_MAX } from '../../cluster/executor/limits.js';
-import type { WantedKey } from '../../cluster/executor/locked-key.js';
-import type { Failure } from '../../cluster/failure.js';
-import { ReplySlot } from '../net/connection/reply-queue.js';
-import type { Command } from '../protocol/catalog/command-table.js';
-import { keyPositions, repliesSynchronously } from '../protocol/catalog/described-command.js';
-import { retainCall } from './blocking.js';
-import type { Call, Handler } from './command.js';
-import { replyIfFailed } from './errors.js';
+import type { TransactionBody } from '../../../cluster/executor/keys.js';
+import { STRICT_KEYS_MAX } from '../../../cluster/executor/limits.js';
+import type { WantedKey } from '../../../cluster/executor/locked-key.js';
+import type { Failure } from '../../../cluster/failure.js';
+import { ReplySlot } from '../../net/connection/reply-queue.js';
+import type { Command } from '../../protocol/catalog/command-table.js';
+import { keyPositions, repliesSynchronously } from '../../protocol/catalog/described-command.js';
+import { retainCall } from '../blocking/blocking.js';
+import type { Call, Handler } from '../command.js';
+import { replyIfFailed } from '../errors.js';
+import { isLargeJob, transactLarge } from '../large-job.js';
 import { hasFullOrder, locksInFullOrder } from './full-order.js';
-import { isLargeJob, transactLarge } from './large-job.js';
 
 const MULTI_REQUEST_WRITES: readonly string[] = ['mset', 'del', 'unlink', 'sort'];
 /** These are flagged as writes, but only read unless they have a destination key. */

@@ -1,12 +1,12 @@
 /** Commands that block until one of their keys has data, such as `BLPOP`. */
 
-import { binaryText, hasSameBytes, partOf } from '../../cluster/bytes/short-bytes.js';
-import { isTransient } from '../../cluster/failure.js';
-import { COST_MS, expectWork, isLongWork } from '../../cluster/ports/long-work.js';
-import { sleep, type Timer } from '../../cluster/ports/timers.js';
-import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
-import type { Address } from '../../cluster/ring/address.js';
-import type { BlockedClient } from '../../cluster/services/blocking/blocked-clients.js';
+import { binaryText, hasSameBytes, partOf } from '../../../cluster/bytes/short-bytes.js';
+import { isTransient } from '../../../cluster/failure.js';
+import { COST_MS, expectWork, isLongWork } from '../../../cluster/ports/long-work.js';
+import { sleep, type Timer } from '../../../cluster/ports/timers.js';
+import { mayHaveWritten } from '../../../cluster/quorum/outcome.js';
+import type { Address } from '../../../cluster/ring/address.js';
+import type { BlockedClient } from '../../../cluster/services/blocking/blocked-clients.js';
 import {
   OVERDUE_CHECK_MS,
   OVERDUE_MS_MAX,
@@ -14,21 +14,21 @@ import {
   RENEW_MS,
   SET_KEYS_MIN,
   UNQUEUED_MS_MIN,
-} from '../../cluster/services/blocking/limits.js';
-import type { Outcome } from '../../cluster/services/blocking/wait-queue.js';
-import { denialOf } from '../acl/permission.js';
-import { parseDouble } from '../datatypes/parse-double.js';
-import type { Block } from '../net/connection/client-state.js';
-import type { ClientConnection } from '../net/connection/connection.js';
-import { accessError } from './access-check.js';
-import { checkedTimeout } from './arguments/words.js';
+} from '../../../cluster/services/blocking/limits.js';
+import type { Outcome } from '../../../cluster/services/blocking/wait-queue.js';
+import { denialOf } from '../../acl/permission.js';
+import { parseDouble } from '../../datatypes/parse-double.js';
+import type { Block } from '../../net/connection/client-state.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
+import { checkedTimeout } from '../arguments/words.js';
+import { type Call, finish } from '../command.js';
+import { CommandError, fail, UNBLOCKED } from '../command-error.js';
+import { accessError } from '../dispatch/access-check.js';
+import { homeErrorOfRequest } from '../dispatch/home-check.js';
+import { NULL_ARRAY, type Reply } from '../reply.js';
+import type { Server } from '../server.js';
 import { type AttemptResult, attemptOnce, replyOf } from './attempt.js';
 import { type AttemptSpec, BlockingAttempts, sourcesOf } from './blocking-attempts.js';
-import { type Call, finish } from './command.js';
-import { CommandError, fail, UNBLOCKED } from './command-error.js';
-import { homeErrorOfRequest } from './home-check.js';
-import { NULL_ARRAY, type Reply } from './reply.js';
-import type { Server } from './server.js';
 
 const PROMPT_MS_MAX = 100;
 

@@ -1,7 +1,7 @@
 /** HOT PATH. Which commands count as writes, and whether any of them is in flight. */
 
-import type { ClientConnection } from '../net/connection/connection.js';
-import type { Command } from '../protocol/catalog/command-table.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
+import type { Command } from '../../protocol/catalog/command-table.js';
 
 export const WRITING_SCRIPTS = ['eval', 'evalsha', 'fcall'];
 
