@@ -1,10 +1,10 @@
 /** Saturates a simulated cluster with transactions. Each node is modelled as a single CPU. */
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Address } from '../../cluster/ring/address.js';
-import type { Machine } from '../../test/simulation/machine.js';
-import { Prng } from '../../test/simulation/prng.js';
-import { Processor } from '../../test/simulation/processor.js';
-import { SmallCluster } from '../../test/simulation/small-cluster.js';
+import { SmallCluster } from '../../test/simulation/fixtures/small-cluster.js';
+import type { Machine } from '../../test/simulation/world/machine.js';
+import { Prng } from '../../test/simulation/world/prng.js';
+import { Processor } from '../../test/simulation/world/processor.js';
 import { costOfBytes, type ServiceTimes, scaled } from './service-times.js';
 
 const VALUE = Buffer.alloc(100, 'x');

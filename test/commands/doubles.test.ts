@@ -3,7 +3,7 @@ import test from 'ava';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { doubleText } from '../../server/protocol/resp/number-text.js';
 import { byMode } from '../run-mode.js';
-import { Prng } from '../simulation/prng.js';
+import { Prng } from '../simulation/world/prng.js';
 import { Reference } from './reference.js';
 
 const COUNT = byMode(700, 20_000);

@@ -11,7 +11,7 @@ import { STORAGE_KIND, storageKey } from '../../cluster/storage/disk/layout.js';
 import { Elements } from '../../cluster/storage/replica/elements.js';
 import { commandRows } from '../../server/commands/table.js';
 import { longTest } from '../long-test.js';
-import { type MemoryDisk, MemoryStore } from '../simulation/memory-store.js';
+import { type MemoryDisk, MemoryStore } from '../simulation/world/memory-store.js';
 import { LiveServer } from '../unit/server/commands/live-server.js';
 
 const OPTIONS = { smallElementsMax: 8 };

@@ -9,8 +9,8 @@ import { THRESHOLDS } from '../../cluster/thresholds.js';
 import { type CommandArgs, KEY_TYPES, randomCommand } from '../../scripts/verify/chaos/differential-commands.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
-import { recordReads } from '../simulation/element-reads.js';
-import { Prng } from '../simulation/prng.js';
+import { recordReads } from '../simulation/fixtures/element-reads.js';
+import { Prng } from '../simulation/world/prng.js';
 import { LiveServer } from '../unit/server/commands/live-server.js';
 import { RedisProcess } from './redis-process.js';
 

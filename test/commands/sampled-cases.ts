@@ -1,5 +1,5 @@
 import { IS_LONG_RUN, SEED } from '../run-mode.js';
-import { Prng } from '../simulation/prng.js';
+import { Prng } from '../simulation/world/prng.js';
 import type { Case } from './case.js';
 
 /**

@@ -7,8 +7,8 @@ import fc from 'fast-check';
 import { Redis } from 'ioredis';
 import { NodeTimers } from '../../cluster/ports/node-timers.js';
 import { byMode, SEED } from '../run-mode.js';
-import { recordReads } from '../simulation/element-reads.js';
-import { type MemoryDisk, MemoryStore } from '../simulation/memory-store.js';
+import { recordReads } from '../simulation/fixtures/element-reads.js';
+import { type MemoryDisk, MemoryStore } from '../simulation/world/memory-store.js';
 import { LiveServer } from '../unit/server/commands/live-server.js';
 import { RedisProcess } from './redis-process.js';
 

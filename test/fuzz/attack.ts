@@ -1,4 +1,4 @@
-import type { Prng } from '../simulation/prng.js';
+import type { Prng } from '../simulation/world/prng.js';
 import { HostileConnection } from './hostile-connection.js';
 
 /** The node under attack. */

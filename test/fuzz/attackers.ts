@@ -1,4 +1,4 @@
-import { Prng } from '../simulation/prng.js';
+import { Prng } from '../simulation/world/prng.js';
 import type { Attack } from './attack.js';
 
 const CONCURRENCY = 6;

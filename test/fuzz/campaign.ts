@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { NodeProcess } from '../../scripts/harness/processes/node-process.js';
 import { pause, waitUntil } from '../../scripts/harness/processes/wait.js';
 import { DEFAULT_PEER_TIMEOUT, TestCluster } from '../integration/processes.js';
-import { Prng } from '../simulation/prng.js';
+import { Prng } from '../simulation/world/prng.js';
 import { Attackers, type AttackPlan } from './attackers.js';
 import type { Cluster } from './hostile-peer.js';
 import { peerAttacks } from './peer-attacks.js';

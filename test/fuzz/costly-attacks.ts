@@ -1,7 +1,7 @@
 /** Attacks on a node's memory and CPU: large requests, large replies and expensive commands. */
 import { pause } from '../../scripts/harness/processes/wait.js';
 import { requestOf } from '../commands/request.js';
-import type { Prng } from '../simulation/prng.js';
+import type { Prng } from '../simulation/world/prng.js';
 import { type Attack, overConnection } from './attack.js';
 import { hostileGlob, hostileKey, hostileNumber } from './hostile-words.js';
 

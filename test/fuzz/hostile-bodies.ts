@@ -24,7 +24,7 @@ import { COUNTER } from '../../cluster/versioning/kinds.js';
 import type { Sibling } from '../../cluster/versioning/object.js';
 import { encodeStamp } from '../../cluster/wire/forward-stamp.js';
 import { QUERY_KIND } from '../../cluster/wire/queries.js';
-import type { Prng } from '../simulation/prng.js';
+import type { Prng } from '../simulation/world/prng.js';
 
 const US_PER_MS = 1000;
 const KEYS = 20;

@@ -4,7 +4,7 @@ import { DiallingHandshake, NONCE_BYTES, type Party } from '../../cluster/wire/h
 import { CHALLENGE, HELLO, PROOF, READY } from '../../cluster/wire/messages.js';
 import { VERSION_MAX, VERSION_MIN } from '../../cluster/wire/versions.js';
 import { pause } from '../../scripts/harness/processes/wait.js';
-import type { Prng } from '../simulation/prng.js';
+import type { Prng } from '../simulation/world/prng.js';
 import { HostileConnection } from './hostile-connection.js';
 
 const RESPONSE_TIMEOUT_MS = 5_000;

@@ -3,7 +3,7 @@
 import { commandRows } from '../../server/commands/table.js';
 import type { DescribedCommand } from '../../server/protocol/catalog/described-command.js';
 import { requestOf } from '../commands/request.js';
-import type { Prng } from '../simulation/prng.js';
+import type { Prng } from '../simulation/world/prng.js';
 import { hostileKey, hostileWord } from './hostile-words.js';
 
 /**

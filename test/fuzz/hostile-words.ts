@@ -1,5 +1,5 @@
 /** Generates seeded random arguments: a mix of valid ones and edge cases. */
-import type { Prng } from '../simulation/prng.js';
+import type { Prng } from '../simulation/world/prng.js';
 
 /** Number of keys that the hostile clients share. It is small so that their commands collide. */
 const HOSTILE_KEYS = 40;

@@ -4,7 +4,7 @@ import { openFilesMax, openIdle } from '../../scripts/bench/growth/idle.js';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { TestCluster } from '../integration/processes.js';
-import { Prng } from '../simulation/prng.js';
+import { Prng } from '../simulation/world/prng.js';
 import { descriptorsOf, memoryOf } from './process-stats.js';
 import { VerifyingClient } from './verifying-client.js';
 

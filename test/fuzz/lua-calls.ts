@@ -1,5 +1,5 @@
 /** Generates calls of Lua library functions with extreme arguments. */
-import type { Prng } from '../simulation/prng.js';
+import type { Prng } from '../simulation/world/prng.js';
 
 /** The engine replies like this when it has caught a trap and discarded the interpreter. */
 export const CRASHED = /the script was ended:/;

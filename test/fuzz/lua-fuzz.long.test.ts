@@ -4,7 +4,7 @@ import { openClient } from '../../scripts/harness/processes/send-command.js';
 import { encodeCommand } from '../../server/protocol/resp/encode-command.js';
 import { TestCluster } from '../integration/processes.js';
 import { byMode, SEED } from '../run-mode.js';
-import { Prng } from '../simulation/prng.js';
+import { Prng } from '../simulation/world/prng.js';
 import { CRASHED, extremeCall, HEALTH_CHECK, LIST_FUNCTIONS } from './lua-calls.js';
 
 const CALLS_PER_FUNCTION = byMode(10, 200);

@@ -17,7 +17,7 @@ import {
   READY,
 } from '../../cluster/wire/messages.js';
 import { pause } from '../../scripts/harness/processes/wait.js';
-import type { Prng } from '../simulation/prng.js';
+import type { Prng } from '../simulation/world/prng.js';
 import { type Attack, disconnect, splitRandomly } from './attack.js';
 import { anyObject, forwardBody, getBody, groupBody, putBody, queryBody } from './hostile-bodies.js';
 import { type Cluster, frame, HostilePeer, partyOf } from './hostile-peer.js';

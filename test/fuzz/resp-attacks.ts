@@ -3,7 +3,7 @@
 import { pause } from '../../scripts/harness/processes/wait.js';
 import { commandRows } from '../../server/commands/table.js';
 import { requestOf } from '../commands/request.js';
-import type { Prng } from '../simulation/prng.js';
+import type { Prng } from '../simulation/world/prng.js';
 import { type Attack, overConnection, splitRandomly, type Target } from './attack.js';
 import { costlyAttacks } from './costly-attacks.js';
 import { HostileConnection } from './hostile-connection.js';

@@ -1,7 +1,7 @@
 import { openClient } from '../../scripts/harness/processes/send-command.js';
 import { pause } from '../../scripts/harness/processes/wait.js';
 import { NotRespError, type TextClient } from '../../server/client/node-client.js';
-import type { Prng } from '../simulation/prng.js';
+import type { Prng } from '../simulation/world/prng.js';
 
 const KEYS = 20;
 const ROUND_PAUSE_MS = 3;

@@ -30,7 +30,7 @@ longTest('no read goes back in time while several nodes stall briefly at once', 
 );
 
 // These modes need tens of seconds for their first long absence, disk loss or total outage. Their short forms are
-// `strict.test.ts`, `test/simulation/long-downtime.test.ts` and `elastic.test.ts`.
+// `strict.test.ts`, `test/simulation/repair/long-downtime.test.ts` and `elastic.test.ts`.
 longTest('strict keys behave as on one server amid all faults, and when all nodes are killed at once', (t) =>
   assertNoViolations(t, STRICT, STRICT_MS),
 );

@@ -3,7 +3,7 @@
  * otherwise.
  */
 import type { Redis } from 'ioredis';
-import type { Prng } from '../simulation/prng.js';
+import type { Prng } from '../simulation/world/prng.js';
 
 /** Enough that every node is the leader for some keys of each kind. */
 const SHARDS = 8;

@@ -6,7 +6,7 @@ import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { pause, within } from '../../scripts/harness/processes/wait.js';
 import { SEED } from '../run-mode.js';
-import { Prng } from '../simulation/prng.js';
+import { Prng } from '../simulation/world/prng.js';
 import { Ledger } from './exactly-once-ledger.js';
 import { READY_MS, TestCluster, waitUntilCaughtUp } from './processes.js';
 

@@ -18,7 +18,7 @@ import { placementText } from '../../server/monitoring/status/placement-text.js'
 import type { ClusterStatus } from '../../server/monitoring/status/status-fields.js';
 import { queryStopObstacle } from '../../server/monitoring/status/stop-obstacle.js';
 import { SEED } from '../run-mode.js';
-import { Prng } from '../simulation/prng.js';
+import { Prng } from '../simulation/world/prng.js';
 import { logLines } from './log-lines.js';
 import { CATCH_UP_MS, READY_MS, STOP_MS, TestCluster, temporaryDir, waitUntilCaughtUp } from './processes.js';
 import { addLink, SECRET } from './sites/site-fixtures.js';

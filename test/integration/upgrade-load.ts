@@ -3,7 +3,7 @@ import type { Redis } from 'ioredis';
 import { pause, waitUntil } from '../../scripts/harness/processes/wait.js';
 import { Clients } from '../../scripts/verify/chaos/clients.js';
 import { errorKind, saysNothingWritten } from '../../scripts/verify/chaos/errors.js';
-import type { Prng } from '../simulation/prng.js';
+import type { Prng } from '../simulation/world/prng.js';
 import type { Operation, Outcome, Workload } from './upgrade-workloads.js';
 
 const WORKERS_PER_NODE = 4;

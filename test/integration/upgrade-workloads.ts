@@ -3,7 +3,7 @@
  * them.
  */
 import type { Redis } from 'ioredis';
-import type { Prng } from '../simulation/prng.js';
+import type { Prng } from '../simulation/world/prng.js';
 
 /** `rejected`: the error says that nothing was written. `unknown`: the request took effect once or not at all. */
 export type Outcome = 'acknowledged' | 'rejected' | 'unknown';

@@ -40,7 +40,7 @@ import { frameBytesMax } from '../../cluster/wire/limits.js';
 import { LinkNotices } from '../../cluster/wire/link-notices.js';
 import { QUERY_KIND } from '../../cluster/wire/queries.js';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
-import type { MemoryDisk } from '../simulation/memory-store.js';
+import type { MemoryDisk } from '../simulation/world/memory-store.js';
 import { addressAt } from './address-at.js';
 import { ChangingMembership } from './changing-membership.js';
 import { ManualWorld } from './cluster/storage/disk/manual-world.js';

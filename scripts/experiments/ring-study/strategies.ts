@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { claim } from '../../../cluster/ring/claim.js';
 import { type NodeId, Ring, type RingNode } from '../../../cluster/ring/ring.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
-import type { Prng } from '../../../test/simulation/prng.js';
+import type { Prng } from '../../../test/simulation/world/prng.js';
 
 export interface Token {
   /** Position on the ring, in [0, 1). */

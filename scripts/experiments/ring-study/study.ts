@@ -1,6 +1,6 @@
 /** Computes load balancing efficiency by metadata size, and compares it with figure 8 of the Dynamo paper. */
 import { SLOT_COUNT } from '../../../cluster/ring/slots.js';
-import { Prng } from '../../../test/simulation/prng.js';
+import { Prng } from '../../../test/simulation/world/prng.js';
 import { textTable } from '../../harness/text-table.js';
 import { FIGURE_8, NODES, PARTITIONS_OF_STRATEGY_2, PRIMARIES } from './paper.js';
 import { efficiencyOf, loadsByClaim, loadsByEqualPartitions, loadsByTokenRanges, randomTokens } from './strategies.js';

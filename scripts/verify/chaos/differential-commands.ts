@@ -2,7 +2,7 @@
  * Commands for `differential-workload.ts`. They cover every data type, and their replies involve no randomness or
  * unspecified ordering.
  */
-import type { Prng } from '../../../test/simulation/prng.js';
+import type { Prng } from '../../../test/simulation/world/prng.js';
 
 export type CommandArgs = readonly (string | number)[];
 

@@ -5,7 +5,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { Redis } from 'ioredis';
-import type { Prng } from '../../../test/simulation/prng.js';
+import type { Prng } from '../../../test/simulation/world/prng.js';
 import { onExit } from '../../harness/processes/on-exit.js';
 import { freePorts } from '../../harness/processes/ports.js';
 import { RedisServer } from '../../harness/processes/redis-server.js';

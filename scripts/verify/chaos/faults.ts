@@ -1,5 +1,5 @@
 /** Temporary faults that can be injected into a node. */
-import type { Prng } from '../../../test/simulation/prng.js';
+import type { Prng } from '../../../test/simulation/world/prng.js';
 import { sendCommand } from '../../harness/processes/send-command.js';
 import type { Target } from './target.js';
 

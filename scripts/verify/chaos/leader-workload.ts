@@ -10,8 +10,8 @@ import {
   type LockHold,
   type Operation,
   type Outcome,
-} from '../../../test/simulation/leader-checks.js';
-import type { Prng } from '../../../test/simulation/prng.js';
+} from '../../../test/simulation/checkers/leader-checks.js';
+import type { Prng } from '../../../test/simulation/world/prng.js';
 import { pause } from '../../harness/processes/wait.js';
 import type { Clients } from './clients.js';
 import { saysNothingWritten } from './errors.js';

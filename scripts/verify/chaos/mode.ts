@@ -1,4 +1,4 @@
-import type { Prng } from '../../../test/simulation/prng.js';
+import type { Prng } from '../../../test/simulation/world/prng.js';
 import type { Fleet } from './fleet.js';
 import type { Mix } from './workload.js';
 

@@ -1,4 +1,4 @@
-import { Prng } from '../../../test/simulation/prng.js';
+import { Prng } from '../../../test/simulation/world/prng.js';
 import { localNodes, type NodePorts } from '../../harness/processes/local-nodes.js';
 import { DeadlineError, pause } from '../../harness/processes/wait.js';
 import { waitForConvergence } from './convergence.js';

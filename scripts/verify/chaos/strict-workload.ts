@@ -4,15 +4,15 @@
  * fault.
  */
 import type { Redis } from 'ioredis';
-import { checkLocks, groupBy, type LockHold } from '../../../test/simulation/leader-checks.js';
+import { checkLocks, groupBy, type LockHold } from '../../../test/simulation/checkers/leader-checks.js';
 import {
   checkLinearizable,
   checkSerializable,
   type ListOp,
   type RegisterOp,
   type Timed,
-} from '../../../test/simulation/linearizability.js';
-import type { Prng } from '../../../test/simulation/prng.js';
+} from '../../../test/simulation/checkers/linearizability.js';
+import type { Prng } from '../../../test/simulation/world/prng.js';
 import { pause } from '../../harness/processes/wait.js';
 import type { Clients } from './clients.js';
 import { saysNothingWritten } from './errors.js';

@@ -19,8 +19,8 @@
  * - **No phantom values**: every value was written to its key, by a write that was not rejected with "nothing was
  *   written".
  */
-import { checkSum } from '../../../test/simulation/balances.js';
-import { ABSENT, checkReadOrder } from '../../../test/simulation/read-order.js';
+import { checkSum } from '../../../test/simulation/checkers/balances.js';
+import { ABSENT, checkReadOrder } from '../../../test/simulation/checkers/read-order.js';
 import { type Addition, type CartWrite, idIn, itemsIn, type Ledger, type Write } from './ledger.js';
 
 /** The state of a key at the end of the run. */

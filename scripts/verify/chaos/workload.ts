@@ -16,7 +16,7 @@
  */
 import type { Redis } from 'ioredis';
 import { siblings } from '../../../server/client/ioredis.js';
-import type { Prng } from '../../../test/simulation/prng.js';
+import type { Prng } from '../../../test/simulation/world/prng.js';
 import { pause } from '../../harness/processes/wait.js';
 import type { Clients } from './clients.js';
 import { type ErrorKind, errorKind, saysNothingWritten } from './errors.js';

@@ -24,8 +24,8 @@
  *
  * Exits with 1 if a run violates a guarantee, or if thousands of seeds never reach a write path or recovery path.
  */
-import { replayCommand } from '../../../test/simulation/replay.js';
-import type { SimulationOptions, SimulationResult } from '../../../test/simulation/simulation.js';
+import { replayCommand } from '../../../test/simulation/random/replay.js';
+import type { SimulationOptions, SimulationResult } from '../../../test/simulation/random/simulation.js';
 import { runSeed } from './one-seed.js';
 import { type Plan, readPlan } from './plan.js';
 import { Tally } from './tally.js';

@@ -1,11 +1,11 @@
-import { simulateMonotonicReads } from '../../../test/simulation/monotonic-reads.js';
+import { type SimulationOptions, type SimulationResult, simulate } from '../../../test/simulation/random/simulation.js';
+import { simulateMonotonicReads } from '../../../test/simulation/reads/monotonic-reads.js';
 import { simulateOrder } from '../../../test/simulation/server/order/run.js';
 import { PROFILES } from '../../../test/simulation/server/profiles/profiles.js';
 import { simulateServer } from '../../../test/simulation/server/run.js';
 import { simulateSearch } from '../../../test/simulation/server/search/run.js';
-import { type SimulationOptions, type SimulationResult, simulate } from '../../../test/simulation/simulation.js';
 import { simulateSketches } from '../../../test/simulation/sketches/run.js';
-import { simulateStrict } from '../../../test/simulation/strict.js';
+import { simulateStrict } from '../../../test/simulation/strict/strict.js';
 
 /** Maximum simulated duration of the runs that focus on a single feature. */
 const FOCUSED_MS_MAX = 5_000;

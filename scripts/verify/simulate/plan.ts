@@ -1,8 +1,8 @@
 /** Command-line options of `npm run simulate`. */
 import { parseArgs } from 'node:util';
-import { FAULT_KINDS, type FaultKind } from '../../../test/simulation/faults.js';
+import { FAULT_KINDS, type FaultKind } from '../../../test/simulation/random/faults.js';
+import type { SimulationOptions } from '../../../test/simulation/random/simulation.js';
 import { ORDER_EVENTS, ORDER_WORKLOADS } from '../../../test/simulation/server/order/run.js';
-import type { SimulationOptions } from '../../../test/simulation/simulation.js';
 
 const MS_PER_MINUTE = 60_000;
 const MINUTES_DEFAULT = '1';

@@ -1,6 +1,6 @@
 /** Aggregates the results of many simulation runs into a progress bar and a final summary. */
-import { replayCommand } from '../../../test/simulation/replay.js';
-import type { SimulationOptions, SimulationResult } from '../../../test/simulation/simulation.js';
+import { replayCommand } from '../../../test/simulation/random/replay.js';
+import type { SimulationOptions, SimulationResult } from '../../../test/simulation/random/simulation.js';
 
 const BAR_CELLS = 30;
 const SEEDS_NAMED_MAX = 10;

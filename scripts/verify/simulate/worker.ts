@@ -1,5 +1,5 @@
 /** Child process of `workers.ts`. Receives the options of one run at a time and sends back its result. */
-import type { SimulationOptions } from '../../../test/simulation/simulation.js';
+import type { SimulationOptions } from '../../../test/simulation/random/simulation.js';
 import { runSeed } from './one-seed.js';
 
 process.on('message', (options: SimulationOptions) => {

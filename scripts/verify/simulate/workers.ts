@@ -1,7 +1,7 @@
 /** Runs simulations in parallel worker processes, since each uses only one core. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { availableParallelism } from 'node:os';
-import type { SimulationOptions, SimulationResult } from '../../../test/simulation/simulation.js';
+import type { SimulationOptions, SimulationResult } from '../../../test/simulation/random/simulation.js';
 
 const WORKER = new URL('./worker.js', import.meta.url);
 const V8_FLAGS = [

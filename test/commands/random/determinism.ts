@@ -1,5 +1,5 @@
 /** Keeps random commands comparable: the data that they leave must not depend on timing or chance. */
-import type { Prng } from '../../simulation/prng.js';
+import type { Prng } from '../../simulation/world/prng.js';
 import { FIXTURES, FUTURE_ID } from './vocabulary.js';
 
 /** Commands that are never generated. The example cases and the integration tests cover them. */

@@ -1,7 +1,7 @@
 /** Generates commands from the argument grammar that `COMMAND DOCS` reports, so that every option is covered. */
 import type { ArgumentRow } from '../../../server/protocol/catalog/described-command.js';
 import { redisCommand } from '../../../server/protocol/catalog/redis-commands.js';
-import type { Prng } from '../../simulation/prng.js';
+import type { Prng } from '../../simulation/world/prng.js';
 import { BOUNDS, valuesFor, WRONG_WORDS } from './vocabulary.js';
 
 /** Arguments that state how often the next argument is repeated. */

@@ -1,6 +1,6 @@
 /** Builds seeded sequences of random commands, sent directly, in transactions and from scripts. */
 import { REDIS_NAMES } from '../../../server/protocol/catalog/redis-commands.js';
-import { Prng } from '../../simulation/prng.js';
+import { Prng } from '../../simulation/world/prng.js';
 import {
   EXCLUDED,
   makeDeterministic,

@@ -1,6 +1,6 @@
 /** The pairs of concurrent writes that leave a key with each combination of siblings. */
 
-import type { Prng } from '../../simulation/prng.js';
+import type { Prng } from '../../simulation/world/prng.js';
 import { FAR_MS, type KeyType } from './command-lines.js';
 
 export const SMALL_ELEMENTS_MAX: number = 12;

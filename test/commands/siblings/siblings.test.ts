@@ -5,7 +5,7 @@ import { commandRows } from '../../../server/commands/table.js';
 import { moduleOfCommand } from '../../../server/types/module-commands.js';
 import { longTest } from '../../long-test.js';
 import { byMode, SEED } from '../../run-mode.js';
-import { Prng } from '../../simulation/prng.js';
+import { Prng } from '../../simulation/world/prng.js';
 import { cartwheel, startFixture } from '../../unit/server/migration/import-export/fixture.js';
 import { COMMAND_LINES, type KeyType } from './command-lines.js';
 import {

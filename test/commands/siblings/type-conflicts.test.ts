@@ -4,7 +4,7 @@ import { PARTIAL_LOAD_FACTOR } from '../../../cluster/collections/limits.js';
 import { newestDot } from '../../../cluster/versioning/encoded.js';
 import { awaitsHeader } from '../../../cluster/versioning/staged-rows.js';
 import { byMode, SEED } from '../../run-mode.js';
-import { Prng } from '../../simulation/prng.js';
+import { Prng } from '../../simulation/world/prng.js';
 import type { ReplyTree } from '../reply-tree.js';
 import { COMMAND_LINES, type KeyType } from './command-lines.js';
 import { type KeyClient, quoted } from './key-client.js';

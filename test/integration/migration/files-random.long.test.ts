@@ -13,7 +13,7 @@ import { NODE_PROGRAM, nodeFlags } from '../../../scripts/harness/processes/node
 import { sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { RedisProcess } from '../../commands/redis-process.js';
 import { byMode, SEED } from '../../run-mode.js';
-import { Prng } from '../../simulation/prng.js';
+import { Prng } from '../../simulation/world/prng.js';
 import { runProgram, TestCluster } from '../processes.js';
 import { RandomWriter } from './random-writer.js';
 

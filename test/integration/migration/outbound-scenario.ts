@@ -2,7 +2,7 @@
 import type { ExecutionContext } from 'ava';
 import { FaultyProxy } from '../../../scripts/harness/faulty-proxy.js';
 import { RedisProcess } from '../../commands/redis-process.js';
-import { Prng } from '../../simulation/prng.js';
+import { Prng } from '../../simulation/world/prng.js';
 import { connect, eventually, InProcessCopy, library, untilVerified, verify } from './follow-to-run.js';
 import { RandomWriter } from './random-writer.js';
 

@@ -3,12 +3,12 @@ import test from 'ava';
 import type { Redis } from 'ioredis';
 import { pause } from '../../../scripts/harness/processes/wait.js';
 import { byMode, SEED } from '../../run-mode.js';
-import { Prng } from '../../simulation/prng.js';
 import { checkHistory } from '../../simulation/server/order/history-checker.js';
 import type { Operation } from '../../simulation/server/order/operation.js';
 import { randomCommands } from '../../simulation/server/order/random-commands.js';
 import { type RecordedClient, type RecordedReply, Recorder } from '../../simulation/server/order/recorder.js';
 import { mixRequests, readAll } from '../../simulation/server/order/requests.js';
+import { Prng } from '../../simulation/world/prng.js';
 import { cluster } from '../shared-cluster.js';
 import { connect, keyAt, proxiesFor, untilDirect, VERSIONS } from './clients.js';
 

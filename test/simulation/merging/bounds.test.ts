@@ -1,9 +1,9 @@
 /** The metadata of merging must not grow with the number of updates or restarts. */
 import test from 'ava';
 import { byMode } from '../../run-mode.js';
-import type { Scenario } from '../scenario.js';
+import type { Scenario } from '../fixtures/scenario.js';
+import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
 import { caughtUp, LOGGED, linkedSites, restartAll, rowsAt, SINGLE } from '../sites/linked-sites.js';
-import { TEST_TIMEOUT_MS } from '../test-timeout.js';
 
 const FIRST_UPDATES = 1_000;
 /** A restart's old actor stays in the clocks until it is settled, so restarts are tens of seconds apart. */

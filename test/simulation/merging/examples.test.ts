@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import test from 'ava';
-import { TEST_TIMEOUT_MS } from '../test-timeout.js';
+import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
 import { EXAMPLES, runExamples } from './examples.js';
 import { MUTATIONS } from './mutations.js';
 

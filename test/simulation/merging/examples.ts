@@ -1,6 +1,6 @@
 /** Runs the table of examples in `conflicts.md` at two linked sites. */
 import { readFileSync } from 'node:fs';
-import type { Scenario } from '../scenario.js';
+import type { Scenario } from '../fixtures/scenario.js';
 import { caughtUp, FOREVER_MS, LOGGED, linkedSites, SINGLE, send } from '../sites/linked-sites.js';
 
 const PAGE = new URL('../../../../server/docs/conflicts.md', import.meta.url);

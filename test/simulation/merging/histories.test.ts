@@ -5,11 +5,9 @@ import { ROUND_DROP } from '../../../cluster/repair/tombstones/reap-request.js';
 import { isElement } from '../../../cluster/ring/address.js';
 import { EXCHANGE_PERIOD_MS } from '../../../cluster/sites/limits.js';
 import { SiteReaping } from '../../../cluster/sites/site-reaping.js';
-import { call } from '../commit-stage.js';
-import { isCaughtUp } from '../leaks.js';
-import type { Machine } from '../machine.js';
-import { DB } from '../row-name.js';
-import { Scenario } from '../scenario.js';
+import { isCaughtUp } from '../checkers/leaks.js';
+import { call } from '../commits/commit-stage.js';
+import { Scenario } from '../fixtures/scenario.js';
 import {
   caughtUp,
   expectAt,
@@ -27,6 +25,8 @@ import {
   tryLink,
 } from '../sites/linked-sites.js';
 import { testHistories } from '../sites/test-histories.js';
+import type { Machine } from '../world/machine.js';
+import { DB } from '../world/row-name.js';
 import { clusterSides, deliver, rowsByKey } from './sides.js';
 
 const LARGE = { ...SINGLE, ...LOGGED, smallElementsMax: 2 };

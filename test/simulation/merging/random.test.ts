@@ -1,7 +1,7 @@
 /** Random histories at three or four sites, and at the sides of a partitioned cluster, against the oracle. */
 import test from 'ava';
 import { byMode, SEED } from '../../run-mode.js';
-import { TEST_TIMEOUT_MS } from '../test-timeout.js';
+import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
 import { runMerging } from './run.js';
 import { VALUE_TYPES } from './value-types.js';
 

@@ -1,6 +1,6 @@
 /** Runs the random histories of many keys side by side, through a few cuts. */
 import type { FinalRow } from '../../../cluster/quorum/write-all.js';
-import { Prng } from '../prng.js';
+import { Prng } from '../world/prng.js';
 import { KeyHistory, STEP_MS } from './key-history.js';
 import type { Write } from './oracle.js';
 import { clusterSides, deliver, linkedSides, rowsByKey, type Sides } from './sides.js';

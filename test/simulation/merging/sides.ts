@@ -5,10 +5,8 @@ import type { Partition } from '../../../cluster/ring/slots.js';
 import { LOG } from '../../../cluster/storage/cache/waiters.js';
 import { withoutTrailer } from '../../../cluster/versioning/encoded.js';
 import { IGNORE_RESULT } from '../../../cluster/wire/ignore-result.js';
-import { isCaughtUp } from '../leaks.js';
-import type { Machine } from '../machine.js';
-import { Prng } from '../prng.js';
-import { Scenario } from '../scenario.js';
+import { isCaughtUp } from '../checkers/leaks.js';
+import { Scenario } from '../fixtures/scenario.js';
 import {
   caughtUp,
   DAY_MS,
@@ -20,6 +18,8 @@ import {
   restartAll,
   SINGLE,
 } from '../sites/linked-sites.js';
+import type { Machine } from '../world/machine.js';
+import { Prng } from '../world/prng.js';
 
 /** Long enough for the nodes of a cluster to elect leaders on each side. */
 const FAILOVER_MS = 4_000;

@@ -1,6 +1,6 @@
 /** For each type: random commands with the actions that they stand for, and how to read the whole value. */
 import { Sketch } from '../../../cluster/versioning/hyperloglog/sketch.js';
-import type { Prng } from '../prng.js';
+import type { Prng } from '../world/prng.js';
 import { type Action, NEVER, TEXT, type Value, type View } from './oracle.js';
 
 export type Send = (...words: readonly (string | number)[]) => Promise<string>;

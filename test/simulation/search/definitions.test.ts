@@ -6,9 +6,9 @@ import { DB_COUNT } from '../../../cluster/ring/address.js';
 import { INDEX_NAME_BYTES_MAX, INDEXES_MAX } from '../../../server/search/limits.js';
 import { INDEX_EXISTS } from '../../../server/search/registry/index-registry.js';
 import { byMode, SEED } from '../../run-mode.js';
-import type { Machine } from '../machine.js';
-import { Prng } from '../prng.js';
-import { Scenario } from '../scenario.js';
+import { Scenario } from '../fixtures/scenario.js';
+import type { Machine } from '../world/machine.js';
+import { Prng } from '../world/prng.js';
 import { create, expectEverywhere, fieldAt, nodeAt, registryAt } from './registries.js';
 
 const NAMES = ['a', 'b', 'c'];

@@ -5,8 +5,8 @@ import type { ClusterNode } from '../../../cluster/node.js';
 import type { Log } from '../../../cluster/ports/log.js';
 import { parseDefinition } from '../../../server/search/definition/parse-definition.js';
 import { IndexRegistry } from '../../../server/search/registry/index-registry.js';
-import type { Machine } from '../machine.js';
-import type { Scenario } from '../scenario.js';
+import type { Scenario } from '../fixtures/scenario.js';
+import type { Machine } from '../world/machine.js';
 
 const registries = new WeakMap<ClusterNode, IndexRegistry>();
 const SILENT = { error: () => undefined } as unknown as Log;

@@ -2,7 +2,7 @@
 import test from 'ava';
 import type { LeaderSelection } from '../../../cluster/quorum/eligibility/leader-selection.js';
 import { byMode } from '../../run-mode.js';
-import { leadersAt } from '../leaks.js';
+import { leadersAt } from '../checkers/leaks.js';
 import type { Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import type { Stage } from './stage.js';

@@ -1,8 +1,8 @@
 /** A simulated client connection. It sends RESP bytes, and never reconnects or retries. */
 import RedisParser from 'redis-parser';
 import { encodeCommand } from '../../../server/protocol/resp/encode-command.js';
-import type { Machine } from '../machine.js';
-import type { Scheduler } from '../scheduler.js';
+import type { Machine } from '../world/machine.js';
+import type { Scheduler } from '../world/scheduler.js';
 import { SimulatedSocket } from './client-socket.js';
 import type { RunningServer } from './server-cluster.js';
 

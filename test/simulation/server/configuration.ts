@@ -3,9 +3,9 @@ import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces
 import type { PlacementScheme } from '../../../cluster/ring/ring.js';
 import type { Thresholds } from '../../../cluster/thresholds.js';
 import { VERSION_MAX, VERSION_MIN } from '../../../cluster/wire/versions.js';
-import type { ClusterOptions, Times } from '../cluster.js';
-import type { Prng } from '../prng.js';
-import { ROW } from '../small-cluster.js';
+import { ROW } from '../fixtures/small-cluster.js';
+import type { ClusterOptions, Times } from '../world/cluster.js';
+import type { Prng } from '../world/prng.js';
 
 const NODE_COUNTS = [1, 2, 3, 3, 3, 3, 3, 3, 3, 4, 4, 4, 5, 5, 5, 5, 6, 7];
 type DrawnThreshold = Exclude<keyof Thresholds, 'patchSavesBytesMin' | 'stallCheckMs' | 'readsPerRenewalMin'>;

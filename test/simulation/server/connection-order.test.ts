@@ -1,6 +1,6 @@
 import test from 'ava';
 import { byMode, SEED } from '../../run-mode.js';
-import { ROW } from '../small-cluster.js';
+import { ROW } from '../fixtures/small-cluster.js';
 import type { Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import type { Stage } from './stage.js';

@@ -5,7 +5,7 @@ import { newElement } from '../../../server/datatypes/new-element.js';
 import { dumpedValue } from '../../../server/datatypes/rdb/stored-value.js';
 import { dumpedElements } from '../../../server/datatypes/rdb/value-payload.js';
 import { SEED } from '../../run-mode.js';
-import { ROW } from '../small-cluster.js';
+import { ROW } from '../fixtures/small-cluster.js';
 import type { Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { lockKey } from './lock-key.js';

@@ -1,6 +1,6 @@
 /** Checks the nodes' counts, sizes, expiry indexes and Merkle trees against their rows. It schedules no event. */
-import type { Machine } from '../machine.js';
-import type { Prng } from '../prng.js';
+import type { Machine } from '../world/machine.js';
+import type { Prng } from '../world/prng.js';
 
 const VERIFY_CHANCE = 0.005;
 /** How often a run packs the counts of a node's collections. Left alone, a node does so every ten seconds. */

@@ -2,8 +2,8 @@
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { VERSION_MAX } from '../../../cluster/wire/versions.js';
-import type { Machine } from '../machine.js';
-import type { Prng } from '../prng.js';
+import type { Machine } from '../world/machine.js';
+import type { Prng } from '../world/prng.js';
 import { type Configuration, drawConfiguration, machineOption, writesWithoutDomain } from './configuration.js';
 import { atRandomMessage, type Burst, recover } from './faults.js';
 import type { Fault, FaultKind } from './reply-checker.js';

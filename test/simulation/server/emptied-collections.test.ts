@@ -1,6 +1,6 @@
 /** A node that has just joined is unreachable until its first dial ends. That is no reason to keep an empty key. */
 import test from 'ava';
-import { ROW } from '../small-cluster.js';
+import { ROW } from '../fixtures/small-cluster.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 
 const LISTS = 600;

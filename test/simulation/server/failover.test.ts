@@ -1,8 +1,8 @@
 /** A crash and a return delay the clients of other nodes by a few round trips, and by no timeout. */
 import test from 'ava';
 import { SEED } from '../../run-mode.js';
-import type { Machine } from '../machine.js';
-import { ROW } from '../small-cluster.js';
+import { ROW } from '../fixtures/small-cluster.js';
+import type { Machine } from '../world/machine.js';
 import type { Client, Reply } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import type { Stage } from './stage.js';

@@ -1,5 +1,5 @@
-import type { Machine } from '../machine.js';
-import type { Prng } from '../prng.js';
+import type { Machine } from '../world/machine.js';
+import type { Prng } from '../world/prng.js';
 import type { Configuration } from './configuration.js';
 import type { MessageMoment } from './interruptible-process.js';
 import type { Fault, NodeFaultKind } from './reply-checker.js';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import type { Machine } from '../machine.js';
+import type { Machine } from '../world/machine.js';
 import { RawClient } from './cost/raw-client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import type { Stage } from './stage.js';

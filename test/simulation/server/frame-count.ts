@@ -2,7 +2,7 @@ import type { ExecutionContext } from 'ava';
 import { BatchedWriter } from '../../../cluster/wire/batched-writer.js';
 import { Peer } from '../../../cluster/wire/peer.js';
 import { QUERY_KIND } from '../../../cluster/wire/queries.js';
-import { stubMethod } from '../stub-method.js';
+import { stubMethod } from '../fixtures/stub-method.js';
 
 export interface FrameCount {
   /** All frames between nodes, including replies and those of background work. */

@@ -1,7 +1,7 @@
 /** Runs a script of clients against simulated servers with the default settings and no faults. */
 import assert from 'node:assert/strict';
-import { Prng } from '../prng.js';
-import { ROW } from '../small-cluster.js';
+import { ROW } from '../fixtures/small-cluster.js';
+import { Prng } from '../world/prng.js';
 import { type Configuration, defaultConfiguration } from './configuration.js';
 import { ServerCluster } from './server-cluster.js';
 import { Stage } from './stage.js';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test, { type ExecutionContext } from 'ava';
 import { WINDOW } from '../../../server/net/connection/limits.js';
-import type { Machine } from '../machine.js';
+import type { Machine } from '../world/machine.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import type { Stage } from './stage.js';
 

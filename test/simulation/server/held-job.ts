@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import { toRead } from '../../../cluster/executor/locked-key.js';
-import { call } from '../commit-stage.js';
-import type { Machine } from '../machine.js';
+import { call } from '../commits/commit-stage.js';
+import type { Machine } from '../world/machine.js';
 
 type Commands = readonly (readonly string[])[];
 

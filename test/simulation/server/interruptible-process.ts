@@ -7,8 +7,8 @@
 import type { Timers } from '../../../cluster/ports/timers.js';
 import type { Link, LinkEvents, Transport } from '../../../cluster/ports/transport.js';
 import type { World } from '../../../cluster/ports/world.js';
-import type { Incarnation } from '../machine.js';
-import type { Scheduler } from '../scheduler.js';
+import type { Incarnation } from '../world/machine.js';
+import type { Scheduler } from '../world/scheduler.js';
 
 /** Maximum lead of a busy process's clock. A script that took 20 ms could move to a real worker thread. */
 export const LEAD_US_MAX = 8_000;

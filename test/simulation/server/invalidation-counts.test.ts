@@ -1,6 +1,6 @@
 /** On a healthy cluster, one change gives a tracking client one invalidation, as in Redis. */
 import test from 'ava';
-import { ROW } from '../small-cluster.js';
+import { ROW } from '../fixtures/small-cluster.js';
 import type { Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { TrackingClient } from './tracking-client.js';

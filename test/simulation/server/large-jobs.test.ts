@@ -4,7 +4,7 @@ import test from 'ava';
 import { SHARED_KEYS_MAX } from '../../../cluster/executor/limits.js';
 import { NO_MEMORY_FOR_KEYS, SizeGuard } from '../../../cluster/executor/size-guard.js';
 import { byMode, SEED } from '../../run-mode.js';
-import { stubMethod } from '../stub-method.js';
+import { stubMethod } from '../fixtures/stub-method.js';
 import { type Command, stringsOf } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 

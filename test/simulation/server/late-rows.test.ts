@@ -3,8 +3,8 @@
  */
 import test from 'ava';
 import { LocalRows } from '../../../cluster/collections/row-source.js';
-import type { Machine } from '../machine.js';
-import { stubMethod } from '../stub-method.js';
+import { stubMethod } from '../fixtures/stub-method.js';
+import type { Machine } from '../world/machine.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import type { Stage } from './stage.js';
 

@@ -1,6 +1,6 @@
 /** Long strings and lists, used through a node that is no replica of them. */
 import test, { type ExecutionContext } from 'ava';
-import { Prng } from '../prng.js';
+import { Prng } from '../world/prng.js';
 import type { Client } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { Traffic } from './scaling/traffic.js';

@@ -3,7 +3,7 @@
 import test from 'ava';
 import { READS_RESPONSE_BYTES_MAX } from '../../../cluster/routing/limits.js';
 import { VERSION_MAX } from '../../../cluster/wire/versions.js';
-import { ROW } from '../small-cluster.js';
+import { ROW } from '../fixtures/small-cluster.js';
 import type { Command } from './client.js';
 import { countFrames } from './frame-count.js';
 import { onHealthyCluster } from './healthy-cluster.js';

@@ -3,7 +3,7 @@
 import test from 'ava';
 import { RENEW_MS } from '../../../cluster/services/blocking/limits.js';
 import { VERSION_MAX } from '../../../cluster/wire/versions.js';
-import { ROW } from '../small-cluster.js';
+import { ROW } from '../fixtures/small-cluster.js';
 import type { Client, Command, Reply } from './client.js';
 import { countFrames } from './frame-count.js';
 import { onHealthyCluster } from './healthy-cluster.js';

@@ -1,6 +1,6 @@
 /** Tests keys that have had more writers than their version vectors keep. */
 import test from 'ava';
-import { GENTLE } from '../random-config.js';
+import { GENTLE } from '../random/random-config.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 
 const REPLICATION_US = 50_000;

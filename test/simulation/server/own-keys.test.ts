@@ -2,7 +2,7 @@
 import test, { type ExecutionContext } from 'ava';
 import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
 import { WRITES_IN_FLIGHT_MIN } from '../../../cluster/quorum/limits.js';
-import { ROW, STRICT_ROW } from '../small-cluster.js';
+import { ROW, STRICT_ROW } from '../fixtures/small-cluster.js';
 import type { Client, Command, Reply } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { lockKey } from './lock-key.js';

@@ -6,11 +6,11 @@ import { Paged } from '../../../server/datatypes/paged.js';
 import { ItemHash } from '../../../server/types/bloom/item-hash.js';
 import { DEFAULT_RESERVATION, firstShape, nextShape, type Shape } from '../../../server/types/bloom/layer.js';
 import { byMode, SEED } from '../../run-mode.js';
-import { recordReads } from '../element-reads.js';
-import { Prng } from '../prng.js';
-import { ROW } from '../small-cluster.js';
-import { stubMethod } from '../stub-method.js';
-import { TEST_TIMEOUT_MS } from '../test-timeout.js';
+import { recordReads } from '../fixtures/element-reads.js';
+import { ROW } from '../fixtures/small-cluster.js';
+import { stubMethod } from '../fixtures/stub-method.js';
+import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
+import { Prng } from '../world/prng.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import type { Stage } from './stage.js';
 

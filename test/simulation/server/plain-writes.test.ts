@@ -1,7 +1,7 @@
 /** Tests the cost and the availability of plain writes that a key's leader orders. */
 import test from 'ava';
 import { SEED } from '../../run-mode.js';
-import { ROW } from '../small-cluster.js';
+import { ROW } from '../fixtures/small-cluster.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { lockKey } from './lock-key.js';
 import type { Stage } from './stage.js';

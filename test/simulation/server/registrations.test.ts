@@ -7,9 +7,9 @@ import { Subscription } from '../../../cluster/services/tracking/subscription.js
 import { Peer } from '../../../cluster/wire/peer.js';
 import { QUERY_KIND } from '../../../cluster/wire/queries.js';
 import { VERSION_MAX } from '../../../cluster/wire/versions.js';
-import type { Machine } from '../machine.js';
-import { ROW } from '../small-cluster.js';
-import { stubMethod } from '../stub-method.js';
+import { ROW } from '../fixtures/small-cluster.js';
+import { stubMethod } from '../fixtures/stub-method.js';
+import type { Machine } from '../world/machine.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import type { Stage } from './stage.js';
 import { TrackingClient } from './tracking-client.js';

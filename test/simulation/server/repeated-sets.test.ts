@@ -1,8 +1,8 @@
 /** A plain `SET` whose reply is lost takes effect once. */
 import test from 'ava';
 import { SEED } from '../../run-mode.js';
-import type { Machine } from '../machine.js';
-import { ROW } from '../small-cluster.js';
+import { ROW } from '../fixtures/small-cluster.js';
+import type { Machine } from '../world/machine.js';
 import { type Command, itemsOf } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { holdJob } from './held-job.js';

@@ -1,6 +1,6 @@
 /** Decides which errors `guarantees.md` allows: "Reads and writes go on" and "A command takes effect once". */
 import { FEATURE_VERSIONS } from '../../../cluster/wire/versions.js';
-import type { Machine } from '../machine.js';
+import type { Machine } from '../world/machine.js';
 import type { Reply } from './client.js';
 import { type Configuration, recoversReplies, writesWithoutDomain } from './configuration.js';
 

@@ -1,9 +1,9 @@
 /** Starts a simulated cluster of whole servers, runs workloads on it, and collects their violations. */
 
 import type { Server } from '../../../server/commands/server.js';
-import type { Machine } from '../machine.js';
-import type { Prng } from '../prng.js';
-import type { SimulationResult } from '../simulation.js';
+import type { SimulationResult } from '../random/simulation.js';
+import type { Machine } from '../world/machine.js';
+import type { Prng } from '../world/prng.js';
 import { type Configuration, describeConfiguration } from './configuration.js';
 import { derivedStateChecker, derivedStateErrors } from './derived-state.js';
 import { type Burst, stallLink } from './faults.js';

@@ -2,8 +2,8 @@ import test from 'ava';
 import { Tails } from '../../../cluster/quorum/batches/tails.js';
 import { longTest } from '../../long-test.js';
 import { byMode } from '../../run-mode.js';
-import { stubMethod } from '../stub-method.js';
-import { TEST_TIMEOUT_MS } from '../test-timeout.js';
+import { stubMethod } from '../fixtures/stub-method.js';
+import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
 import { simulateServer } from './run.js';
 
 const SEEDS = byMode(12, 150);

@@ -3,7 +3,7 @@
  * slow node, or the loss of a zone or a machine.
  */
 
-import { Prng } from '../prng.js';
+import { Prng } from '../world/prng.js';
 import { buffered, drawConfiguration } from './configuration.js';
 import { drawDomains, loseDomain } from './domain-faults.js';
 import { drawFaults, injectFault } from './faults.js';

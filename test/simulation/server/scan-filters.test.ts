@@ -7,8 +7,8 @@ import { FILTER_BYTES_MAX, RESPONSE_WAIT_MS } from '../../../cluster/services/sc
 import { ScanResponder } from '../../../cluster/services/scan/scan-responder.js';
 import { ReplicaScans } from '../../../cluster/storage/replica/replica-scans.js';
 import { VERSION_MAX } from '../../../cluster/wire/versions.js';
-import { ROW } from '../small-cluster.js';
-import { stubMethod } from '../stub-method.js';
+import { ROW } from '../fixtures/small-cluster.js';
+import { stubMethod } from '../fixtures/stub-method.js';
 import type { Client, Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import type { Stage } from './stage.js';

@@ -4,7 +4,7 @@ import test from 'ava';
 import { Session } from '../../../cluster/routing/session.js';
 import { Coordinator } from '../../../server/search/coordination/coordinator.js';
 import { byMode, SEED } from '../../run-mode.js';
-import { stubMethod } from '../stub-method.js';
+import { stubMethod } from '../fixtures/stub-method.js';
 import { RawClient } from './cost/raw-client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import type { Stage } from './stage.js';

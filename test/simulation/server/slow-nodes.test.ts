@@ -1,8 +1,8 @@
 /** A cluster that lacks CPU time, or has one slow node. `Stage` reports every error reply as a violation. */
 import test from 'ava';
 import { slowWarnings } from '../../../server/monitoring/status/slow-warnings.js';
-import type { Machine } from '../machine.js';
-import { ROW } from '../small-cluster.js';
+import { ROW } from '../fixtures/small-cluster.js';
+import type { Machine } from '../world/machine.js';
 import type { Client, Command, Reply } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { SLOWDOWNS } from './slowdowns.js';

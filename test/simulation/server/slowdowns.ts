@@ -1,6 +1,6 @@
 /** Ways to make a node slow without making it fail. */
 import type { SlowCause } from '../../../cluster/background/slowness/delays.js';
-import type { Machine } from '../machine.js';
+import type { Machine } from '../world/machine.js';
 import type { Burst } from './faults.js';
 import type { Stage } from './stage.js';
 

@@ -1,6 +1,6 @@
 /** A keyspace with small quorums must not delay the commands of the others. */
 import test from 'ava';
-import { ROW } from '../small-cluster.js';
+import { ROW } from '../fixtures/small-cluster.js';
 import type { Reply } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { SLOWDOWNS } from './slowdowns.js';

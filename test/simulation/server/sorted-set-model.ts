@@ -1,5 +1,5 @@
 /** A sorted set as a sorted array, which draws random commands and predicts their replies. */
-import type { Prng } from '../prng.js';
+import type { Prng } from '../world/prng.js';
 import type { Command } from './client.js';
 
 type Pair = readonly [name: string, score: number];

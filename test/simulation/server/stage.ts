@@ -1,5 +1,5 @@
-import type { Machine } from '../machine.js';
-import type { Prng } from '../prng.js';
+import type { Machine } from '../world/machine.js';
+import type { Prng } from '../world/prng.js';
 import { Client, type Command, type Reply } from './client.js';
 import { type Configuration, survivesLeaderChange } from './configuration.js';
 import { type Fault, type FaultKind, isCausedByFault, replyViolation } from './reply-checker.js';

@@ -1,6 +1,6 @@
 /** A client with `CLIENT TRACKING` that records its invalidations. */
 import assert from 'node:assert/strict';
-import type { Machine } from '../machine.js';
+import type { Machine } from '../world/machine.js';
 import { type Client, type Command, stringsOf } from './client.js';
 import type { Stage } from './stage.js';
 

@@ -1,7 +1,7 @@
 /** Tests that `WATCH` notices changes that leave nothing behind. */
 import test from 'ava';
 import { SEED } from '../../run-mode.js';
-import type { Machine } from '../machine.js';
+import type { Machine } from '../world/machine.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import type { Stage } from './stage.js';
 

@@ -6,11 +6,11 @@ import { Admission } from '../../../cluster/sites/admission.js';
 import { RETENTION_WARNINGS, TOKEN_PERIOD_MS } from '../../../cluster/sites/limits.js';
 import { Sites } from '../../../cluster/sites/sites.js';
 import { Upkeep } from '../../../cluster/sites/upkeep.js';
-import { DB } from '../row-name.js';
-import type { Scenario } from '../scenario.js';
-import { ROW, STRICT_ROW } from '../small-cluster.js';
-import { stubMethod } from '../stub-method.js';
-import type { SiteSetup, WideArea } from '../wide-area.js';
+import type { Scenario } from '../fixtures/scenario.js';
+import { ROW, STRICT_ROW } from '../fixtures/small-cluster.js';
+import { stubMethod } from '../fixtures/stub-method.js';
+import { DB } from '../world/row-name.js';
+import type { SiteSetup, WideArea } from '../world/wide-area.js';
 import {
   caughtUp,
   converge,

@@ -1,7 +1,7 @@
 /** After a type conflict, a small collection can hold elements whose rows were swept. Its conversion keeps them. */
 import test from 'ava';
 import { SWEEP_PERIOD_MS } from '../../../cluster/repair/tombstones/limits.js';
-import { TEST_TIMEOUT_MS } from '../test-timeout.js';
+import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
 import { caughtUp, LOGGED, linkedSites, SINGLE, send } from './linked-sites.js';
 
 const COUNT = 600;

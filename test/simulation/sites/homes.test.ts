@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { SiteView } from '../../../cluster/quorum/site-view.js';
 import { Homes } from '../../../cluster/sites/homes.js';
-import { type PendingRequest, put } from '../scenario.js';
-import { ROW, STRICT_ROW } from '../small-cluster.js';
-import { stubMethod } from '../stub-method.js';
+import { type PendingRequest, put } from '../fixtures/scenario.js';
+import { ROW, STRICT_ROW } from '../fixtures/small-cluster.js';
+import { stubMethod } from '../fixtures/stub-method.js';
 import {
   caughtUp,
   converge,

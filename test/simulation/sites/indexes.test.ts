@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { VERSION_MAX } from '../../../cluster/wire/versions.js';
-import type { Scenario } from '../scenario.js';
+import type { Scenario } from '../fixtures/scenario.js';
 import { create, expectEverywhere, registryAt } from '../search/registries.js';
 import { LOGGED, linkedSites, nodeOf, restartAll, SINGLE, sitesOf, tryLink } from './linked-sites.js';
 import { testHistories } from './test-histories.js';

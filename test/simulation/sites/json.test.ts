@@ -5,10 +5,10 @@ import assert from 'node:assert/strict';
 
 import { Edit } from '../../../server/types/json/edit.js';
 import { byMode, SEED } from '../../run-mode.js';
-import { Prng } from '../prng.js';
-import { DB } from '../row-name.js';
-import type { Scenario } from '../scenario.js';
-import { stubMethod } from '../stub-method.js';
+import type { Scenario } from '../fixtures/scenario.js';
+import { stubMethod } from '../fixtures/stub-method.js';
+import { Prng } from '../world/prng.js';
+import { DB } from '../world/row-name.js';
 import { converge, expectAt, FOREVER_MS, linkedSites, nodeOf, SINGLE, send, sitesOf, tryLink } from './linked-sites.js';
 import { testHistories } from './test-histories.js';
 

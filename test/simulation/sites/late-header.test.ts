@@ -3,7 +3,7 @@ import test from 'ava';
 import { SWEEP_PERIOD_MS } from '../../../cluster/repair/tombstones/limits.js';
 import { isElement } from '../../../cluster/ring/address.js';
 import { sampledVariants } from '../../run-mode.js';
-import { TEST_TIMEOUT_MS } from '../test-timeout.js';
+import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
 import { caughtUp, holdBack, LOGGED, linkedSites, SINGLE, send } from './linked-sites.js';
 
 const COUNT = 600;

@@ -10,12 +10,12 @@ import type { Sites } from '../../../cluster/sites/sites.js';
 import { siblingsIn } from '../../../cluster/versioning/codec.js';
 import { joinBytes, versionFingerprint, withoutTrailer } from '../../../cluster/versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../../../cluster/versioning/hybrid-clock.js';
-import { LINK_PORT } from '../cluster.js';
-import type { Machine } from '../machine.js';
-import { DB } from '../row-name.js';
-import type { Scenario } from '../scenario.js';
-import { ROW } from '../small-cluster.js';
-import { type SiteSetup, WideArea } from '../wide-area.js';
+import type { Scenario } from '../fixtures/scenario.js';
+import { ROW } from '../fixtures/small-cluster.js';
+import { LINK_PORT } from '../world/cluster.js';
+import type { Machine } from '../world/machine.js';
+import { DB } from '../world/row-name.js';
+import { type SiteSetup, WideArea } from '../world/wide-area.js';
 
 export const HOUR_MS = 3_600_000;
 export const DAY_MS = 24 * HOUR_MS;

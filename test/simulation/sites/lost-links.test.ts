@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { LOST_LINK_MS, PING_MS } from '../../../cluster/sites/limits.js';
 import type { LostLink } from '../../../cluster/sites/lost-link-text.js';
-import type { Scenario } from '../scenario.js';
+import type { Scenario } from '../fixtures/scenario.js';
 import { linkedSites, restartAll, SINGLE, sitesOf, tryLink } from './linked-sites.js';
 import { testHistories } from './test-histories.js';
 

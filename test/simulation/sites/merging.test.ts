@@ -9,9 +9,9 @@ import { TOKEN_PERIOD_MS } from '../../../cluster/sites/limits.js';
 import { SiteExchange } from '../../../cluster/sites/site-exchange.js';
 import { SiteReaping } from '../../../cluster/sites/site-reaping.js';
 import { isLiveRecord } from '../../../cluster/storage/cache/record.js';
-import type { Scenario } from '../scenario.js';
-import { stubGetter, stubMethod } from '../stub-method.js';
-import type { SiteSetup } from '../wide-area.js';
+import type { Scenario } from '../fixtures/scenario.js';
+import { stubGetter, stubMethod } from '../fixtures/stub-method.js';
+import type { SiteSetup } from '../world/wide-area.js';
 import {
   caughtUp,
   converge,

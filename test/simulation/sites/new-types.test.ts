@@ -1,8 +1,8 @@
 /** No site of an earlier release gets a key of a type that it does not know. */
 import assert from 'node:assert/strict';
 import { VERSION_MAX } from '../../../cluster/wire/versions.js';
-import type { Scenario } from '../scenario.js';
-import { type SiteSetup, WideArea } from '../wide-area.js';
+import type { Scenario } from '../fixtures/scenario.js';
+import { type SiteSetup, WideArea } from '../world/wide-area.js';
 import {
   converge,
   expectAt,

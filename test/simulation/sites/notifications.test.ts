@@ -8,9 +8,9 @@ import { firstChange } from '../../../server/commands/connection/multi-exec-watc
 import { type KeySnapshot, snapshotKey } from '../../../server/commands/key-state.js';
 import { runProgram } from '../../../server/commands/program.js';
 import type { Server } from '../../../server/commands/server.js';
-import { DB } from '../row-name.js';
-import type { Scenario } from '../scenario.js';
-import { stubGetter, stubMethod } from '../stub-method.js';
+import type { Scenario } from '../fixtures/scenario.js';
+import { stubGetter, stubMethod } from '../fixtures/stub-method.js';
+import { DB } from '../world/row-name.js';
 import { caughtUp, converge, holdBack, linkedSites, nodeOf, SINGLE, send, tryLink } from './linked-sites.js';
 import { testHistories } from './test-histories.js';
 

@@ -1,11 +1,11 @@
 /** Sends the commands of a random run, and records where and when they ran. */
 import type { Session } from '../../../cluster/routing/session.js';
 import { decodeObject } from '../../../cluster/versioning/codec.js';
-import type { Prng } from '../prng.js';
-import { DB } from '../row-name.js';
-import { runCommand } from '../run-handler.js';
-import type { Scenario } from '../scenario.js';
-import { ROUND_TRIP_MS } from '../wide-area.js';
+import { runCommand } from '../fixtures/run-handler.js';
+import type { Scenario } from '../fixtures/scenario.js';
+import type { Prng } from '../world/prng.js';
+import { DB } from '../world/row-name.js';
+import { ROUND_TRIP_MS } from '../world/wide-area.js';
 import { nodeOf } from './linked-sites.js';
 
 export interface Connection {

@@ -3,8 +3,8 @@
  */
 import { addTo } from '../../../cluster/bytes/add-to.js';
 import type { ClusterNode } from '../../../cluster/node.js';
-import type { Scenario } from '../scenario.js';
-import type { WideArea } from '../wide-area.js';
+import type { Scenario } from '../fixtures/scenario.js';
+import type { WideArea } from '../world/wide-area.js';
 import { caughtUp, DAY_MS } from './linked-sites.js';
 import type { Clients } from './random-clients.js';
 

@@ -1,6 +1,7 @@
 /** Three sites write to the same keys during faults. Afterwards every key is checked at every site. */
-import { Prng } from '../prng.js';
-import type { Scenario } from '../scenario.js';
+
+import type { Scenario } from '../fixtures/scenario.js';
+import { Prng } from '../world/prng.js';
 import { caughtUp, convergeExceptReaped, DAY_MS, HOUR_MS, LOGGED, linkedSites } from './linked-sites.js';
 import { Clients } from './random-clients.js';
 import { Faults, STEP_MS, STEPS_PER_ROUND } from './random-faults.js';

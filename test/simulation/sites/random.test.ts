@@ -1,8 +1,8 @@
 /** Random writes of all types at three sites. `SITE_WRITES` selects a bulk run with that many writes in total. */
 import test from 'ava';
 import { byMode, IS_LONG_RUN, SEED } from '../../run-mode.js';
-import { Prng } from '../prng.js';
-import { Scenario } from '../scenario.js';
+import { Scenario } from '../fixtures/scenario.js';
+import { Prng } from '../world/prng.js';
 import { DAY_MS, LOGGED, restartAll } from './linked-sites.js';
 import { Clients } from './random-clients.js';
 import { KINDS, SHORT_TTL_MS } from './random-models.js';

@@ -2,7 +2,7 @@
 import test from 'ava';
 import { SWEEP_PERIOD_MS } from '../../../cluster/repair/tombstones/limits.js';
 import { firstExpiryMs } from '../../../cluster/versioning/expired.js';
-import { TEST_TIMEOUT_MS } from '../test-timeout.js';
+import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
 import { caughtUp, LOGGED, linkedSites, rowsAt, SINGLE, send } from './linked-sites.js';
 
 const LARGE_COUNT = 600;

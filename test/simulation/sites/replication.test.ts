@@ -9,10 +9,10 @@ import { Receiver } from '../../../cluster/sites/receiver.js';
 import { Reports } from '../../../cluster/sites/reports.js';
 import { Sender } from '../../../cluster/sites/sender.js';
 import { byMode } from '../../run-mode.js';
-import { runCommand } from '../run-handler.js';
-import { add, type Scenario } from '../scenario.js';
-import { ROW } from '../small-cluster.js';
-import { stubMethod } from '../stub-method.js';
+import { runCommand } from '../fixtures/run-handler.js';
+import { add, type Scenario } from '../fixtures/scenario.js';
+import { ROW } from '../fixtures/small-cluster.js';
+import { stubMethod } from '../fixtures/stub-method.js';
 import {
   caughtUp,
   converge,

@@ -5,8 +5,8 @@ import { SWEEP_PERIOD_MS } from '../../../cluster/repair/tombstones/limits.js';
 import { newestLiveSibling, siblingCount } from '../../../cluster/versioning/encoded.js';
 import { firstExpiryMs } from '../../../cluster/versioning/expired.js';
 import { sampledVariants } from '../../run-mode.js';
-import { holdHeader } from '../hold-header.js';
-import { TEST_TIMEOUT_MS } from '../test-timeout.js';
+import { holdHeader } from '../fixtures/hold-header.js';
+import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
 import { caughtUp, LOGGED, linkedSites, restartAll, rowsAt, SINGLE, send } from './linked-sites.js';
 
 const COUNT = 1_100;

@@ -5,9 +5,9 @@ import { READS_ALL_ROWS, UPGRADE_STAGE, type UpgradeStage } from '../../../clust
 import { CallHandlers } from '../../../cluster/sites/rpc.js';
 import { VERSION_MAX, VERSION_MIN } from '../../../cluster/wire/versions.js';
 import { byMode } from '../../run-mode.js';
-import type { Machine } from '../machine.js';
-import type { Scenario } from '../scenario.js';
-import { WideArea } from '../wide-area.js';
+import type { Scenario } from '../fixtures/scenario.js';
+import type { Machine } from '../world/machine.js';
+import { WideArea } from '../world/wide-area.js';
 import { converge, expectAt, LOGGED, linkedSites, restartAll, SINGLE, send, sitesOf, tryLink } from './linked-sites.js';
 import { testHistories } from './test-histories.js';
 

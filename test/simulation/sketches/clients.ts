@@ -1,6 +1,7 @@
 /** Sends commands to random nodes, and records them in the timeline. */
-import type { Prng } from '../prng.js';
-import { runCommand } from '../run-handler.js';
+
+import { runCommand } from '../fixtures/run-handler.js';
+import type { Prng } from '../world/prng.js';
 import { type Request, Timeline } from './timeline.js';
 import type { World } from './worlds.js';
 

@@ -2,9 +2,10 @@
  * Two sides write Bloom filters and count-min sketches, delete them and let them expire, while they are cut off from
  * each other and nodes crash.
  */
-import { Prng } from '../prng.js';
-import type { Scenario } from '../scenario.js';
-import type { SimulationOptions, SimulationResult } from '../simulation.js';
+
+import type { Scenario } from '../fixtures/scenario.js';
+import type { SimulationOptions, SimulationResult } from '../random/simulation.js';
+import { Prng } from '../world/prng.js';
 import { Clients } from './clients.js';
 import { Filter, GrowingFilter, type Model, Sketch } from './models.js';
 import { FATES } from './removals.js';

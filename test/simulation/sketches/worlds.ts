@@ -1,13 +1,13 @@
 /** Two sides that write the same keys: linked sites, or the parts of a partitioned cluster. */
 
 import { type Address, isElement } from '../../../cluster/ring/address.js';
-import { LINK_PORT } from '../cluster.js';
-import { isCaughtUp } from '../leaks.js';
+import { isCaughtUp } from '../checkers/leaks.js';
+import { Scenario } from '../fixtures/scenario.js';
 import type { Side } from '../merging/sides.js';
-import { Prng } from '../prng.js';
-import { Scenario } from '../scenario.js';
 import { FOREVER_MS, holdBack, LOGGED, sitesOf } from '../sites/linked-sites.js';
-import { ROUND_TRIP_MS, WideArea } from '../wide-area.js';
+import { LINK_PORT } from '../world/cluster.js';
+import { Prng } from '../world/prng.js';
+import { ROUND_TRIP_MS, WideArea } from '../world/wide-area.js';
 
 const POLL_MS = 20;
 const TIMEOUT_MS = 60_000;

@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Redis } from 'ioredis';
-import { Prng } from '../../../../test/simulation/prng.js';
+import { Prng } from '../../../../test/simulation/world/prng.js';
 import { CONCURRENCY, type Life, range } from './life.js';
 
 const USERS_PER_LANE = 20;

@@ -3,7 +3,7 @@
  * set `COST_CASES` to a regular expression for their text.
  */
 import test from 'ava';
-import { TEST_TIMEOUT_MS } from '../../test-timeout.js';
+import { TEST_TIMEOUT_MS } from '../../fixtures/test-timeout.js';
 import { CASES, NOT_MEASURED } from './cases.js';
 import type { DimensionName } from './dimensions.js';
 import { isExcepted } from './exceptions.js';

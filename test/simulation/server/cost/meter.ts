@@ -1,9 +1,9 @@
 /** Runs a case on a healthy simulated cluster, and counts what it costs all nodes together. */
 import assert from 'node:assert/strict';
 import { ScriptRecord } from '../../../../server/commands/forwarding/script-record.js';
-import type { Machine } from '../../machine.js';
-import { MemoryStore } from '../../memory-store.js';
-import { ROW } from '../../small-cluster.js';
+import { ROW } from '../../fixtures/small-cluster.js';
+import type { Machine } from '../../world/machine.js';
+import { MemoryStore } from '../../world/memory-store.js';
 import type { Configuration } from '../configuration.js';
 import { onHealthyCluster } from '../healthy-cluster.js';
 import { Traffic } from '../scaling/traffic.js';

@@ -1,6 +1,6 @@
 /** A client that does not parse replies, so that it can send any command, whether it gets no reply or many. */
 import { encodeCommand } from '../../../../server/protocol/resp/encode-command.js';
-import type { Scheduler } from '../../scheduler.js';
+import type { Scheduler } from '../../world/scheduler.js';
 import { SimulatedSocket } from '../client-socket.js';
 import type { RunningServer } from '../server-cluster.js';
 

@@ -5,7 +5,7 @@ import { Replica } from '../../../../cluster/storage/replica/replica.js';
 import { DeadlineHeap } from '../../../../server/search/feed/deadline-heap.js';
 import { IndexedKeys } from '../../../../server/search/feed/indexed-keys.js';
 import { byMode, SEED } from '../../../run-mode.js';
-import { stubMethod } from '../../stub-method.js';
+import { stubMethod } from '../../fixtures/stub-method.js';
 import { simulateFeed } from './run.js';
 
 const SEARCHED_SEEDS_MAX = 200;

@@ -4,7 +4,7 @@ import type { LocalIndex } from '../../../../server/search/feed/local-index.js';
 import { type ReadDocument, readDocument } from '../../../../server/search/feed/read-document.js';
 import { wholeShard } from '../../../../server/search/feed/version-table.js';
 import type { RegisteredIndex } from '../../../../server/search/registry/index-registry.js';
-import type { Machine } from '../../machine.js';
+import type { Machine } from '../../world/machine.js';
 import { type Client, stringsOf } from '../client.js';
 import type { Stage } from '../stage.js';
 import { indexesOn, indexOn, localHits } from './inspect.js';

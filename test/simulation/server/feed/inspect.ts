@@ -7,7 +7,7 @@ import type { LocalIndexes } from '../../../../server/search/feed/local-indexes.
 import { verifyIndexes } from '../../../../server/search/feed/verify.js';
 import { parseRequest } from '../../../../server/search/query/parse-request.js';
 import { finish } from '../../../../server/search/work.js';
-import type { Machine } from '../../machine.js';
+import type { Machine } from '../../world/machine.js';
 import type { Stage } from '../stage.js';
 
 const HITS_MAX = 100_000;

@@ -3,8 +3,8 @@
  * the end, they are compared with what clients read.
  */
 import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
-import type { Machine } from '../../machine.js';
-import { Prng } from '../../prng.js';
+import type { Machine } from '../../world/machine.js';
+import { Prng } from '../../world/prng.js';
 import { Client, type Command } from '../client.js';
 import { type Configuration, describeConfiguration, drawConfiguration } from '../configuration.js';
 import { ServerCluster } from '../server-cluster.js';

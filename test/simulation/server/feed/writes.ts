@@ -1,5 +1,5 @@
 /** Random writes of hashes and JSON documents, by every command that can change what an index should hold. */
-import type { Prng } from '../../prng.js';
+import type { Prng } from '../../world/prng.js';
 import type { Command } from '../client.js';
 
 export const TAGS = ['red', 'green', 'blue'];

@@ -1,7 +1,7 @@
 /** Leaders change on a healthy cluster too, when a node claims a key prefix. */
 import assert from 'node:assert/strict';
 import { LeaderSelection } from '../../../../cluster/quorum/eligibility/leader-selection.js';
-import { leadersAt } from '../../leaks.js';
+import { leadersAt } from '../../checkers/leaks.js';
 import type { Stage } from '../stage.js';
 
 const DELAY_US_MAX = 40_000;

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import type { PlacementScheme } from '../../../../cluster/ring/ring.js';
-import { Prng } from '../../prng.js';
+import { Prng } from '../../world/prng.js';
 import type { Burst } from '../faults.js';
 import type { Stage } from '../stage.js';
 import { holdsOnlyAssigned, membershipOf, workAroundChanges } from './join.js';

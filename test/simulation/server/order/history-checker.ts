@@ -1,5 +1,5 @@
 /** Decides whether a history keeps the promise that a healthy cluster behaves as one Redis. */
-import { findOrder, type Order } from '../../order-search.js';
+import { findOrder, type Order } from '../../checkers/order-search.js';
 import type { Data, Entry } from './model-database.js';
 import {
   apply,

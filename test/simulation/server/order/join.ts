@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { type ElasticMembership, isElastic } from '../../../../cluster/membership/membership.js';
 import type { Partition } from '../../../../cluster/ring/slots.js';
-import type { Machine } from '../../machine.js';
+import type { Machine } from '../../world/machine.js';
 import type { Burst } from '../faults.js';
 import type { Stage } from '../stage.js';
 

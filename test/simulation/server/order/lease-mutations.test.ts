@@ -2,7 +2,7 @@
 import type { LeaderView } from '../../../../cluster/quorum/eligibility/leader-view.js';
 import { LeaseGrants } from '../../../../cluster/quorum/leases/lease-grants.js';
 import { LEASE_MS } from '../../../../cluster/quorum/leases/limits.js';
-import { stubGetter, stubMethod } from '../../stub-method.js';
+import { stubGetter, stubMethod } from '../../fixtures/stub-method.js';
 import { testMutations } from './mutation-search.js';
 
 const expected = /^stale lease/;

@@ -3,7 +3,7 @@
  */
 import test, { type ExecutionContext } from 'ava';
 import { byMode } from '../../../run-mode.js';
-import { TEST_TIMEOUT_MS } from '../../test-timeout.js';
+import { TEST_TIMEOUT_MS } from '../../fixtures/test-timeout.js';
 import type { RunOptions, ServerResult } from '../run-workloads.js';
 import { simulateOrder } from './run.js';
 

@@ -11,7 +11,7 @@ import { ClusterPubSub } from '../../../../cluster/services/pubsub/cluster-pubsu
 import { Upgrade } from '../../../../cluster/upgrade/upgrade.js';
 import { JobContext } from '../../../../server/net/connection/job-context.js';
 import type { Outgoing } from '../../../../server/net/connection/transaction.js';
-import { stubMethod } from '../../stub-method.js';
+import { stubMethod } from '../../fixtures/stub-method.js';
 import { type Mutation, testMutations } from './mutation-search.js';
 
 const MUTATIONS: Readonly<Record<string, Mutation>> = {

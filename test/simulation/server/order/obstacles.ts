@@ -1,5 +1,5 @@
 /** Ways to make the commands of a history wait. None lasts long enough to count as a fault. */
-import type { Machine } from '../../machine.js';
+import type { Machine } from '../../world/machine.js';
 import { LEAD_US_MAX } from '../interruptible-process.js';
 import { lockKey } from '../lock-key.js';
 import type { Stage } from '../stage.js';

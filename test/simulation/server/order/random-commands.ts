@@ -1,5 +1,5 @@
 /** Draws commands that the model of Redis knows. */
-import type { Prng } from '../../prng.js';
+import type { Prng } from '../../world/prng.js';
 import type { Words } from './model-database.js';
 import { DUMP, TTL_UNIT_S } from './redis-model.js';
 

@@ -1,5 +1,5 @@
 /** The requests of a history: commands, pipelines, transactions and scripts. */
-import type { Prng } from '../../prng.js';
+import type { Prng } from '../../world/prng.js';
 import type { Stage } from '../stage.js';
 import type { Words } from './model-database.js';
 import { fullReads } from './random-commands.js';

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { byMode } from '../../../run-mode.js';
-import { TEST_TIMEOUT_MS } from '../../test-timeout.js';
+import { TEST_TIMEOUT_MS } from '../../fixtures/test-timeout.js';
 import { ORDER_EVENTS, ORDER_WORKLOADS, simulateOrder } from './run.js';
 
 const SEEDS = byMode(1, 5);

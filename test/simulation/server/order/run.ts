@@ -2,8 +2,8 @@
  * One run that checks that a healthy cluster behaves as one Redis. Links have uneven delays, and stall all the time.
  */
 import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
-import { Prng } from '../../prng.js';
-import type { SimulationOptions } from '../../simulation.js';
+import type { SimulationOptions } from '../../random/simulation.js';
+import { Prng } from '../../world/prng.js';
 import { type Configuration, drawConfiguration } from '../configuration.js';
 import { type Burst, drawFaults, injectFault, stallLink } from '../faults.js';
 import { type CreateWorkload, runWorkloads, type ServerResult } from '../run-workloads.js';

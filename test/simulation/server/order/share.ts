@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict';
 import { LeaderSelection } from '../../../../cluster/quorum/eligibility/leader-selection.js';
 import { SHARE } from '../../../../cluster/quorum/eligibility/limits.js';
-import { leadersAt } from '../../leaks.js';
-import type { Machine } from '../../machine.js';
-import type { Prng } from '../../prng.js';
+import { leadersAt } from '../../checkers/leaks.js';
+import type { Machine } from '../../world/machine.js';
+import type { Prng } from '../../world/prng.js';
 import { type Command, itemsOf, type Reply } from '../client.js';
 import type { Configuration } from '../configuration.js';
 import { type Burst, stallOutput } from '../faults.js';

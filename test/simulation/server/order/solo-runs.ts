@@ -1,5 +1,5 @@
 /** Workloads that have a run to themselves, because they need special settings or stall the nodes of the others. */
-import { Prng } from '../../prng.js';
+import { Prng } from '../../world/prng.js';
 import { type Configuration, recoversReplies } from '../configuration.js';
 import type { NodeFaultKind } from '../reply-checker.js';
 import type { CreateWorkload } from '../run-workloads.js';

@@ -17,7 +17,7 @@ import { IGNORE_RESULT } from '../../../../cluster/wire/ignore-result.js';
 import { Peer } from '../../../../cluster/wire/peer.js';
 import { QUERY_KIND } from '../../../../cluster/wire/queries.js';
 import { TrackedClients } from '../../../../server/notifications/tracking/tracked-clients.js';
-import { stubMethod } from '../../stub-method.js';
+import { stubMethod } from '../../fixtures/stub-method.js';
 import { type Mutation, testMutations } from './mutation-search.js';
 
 /** The offsets of the fields that identify a patch's base. */

@@ -1,8 +1,9 @@
 /** Clients on all nodes send short bursts around the start and end of each fault, and never retry. */
-import type { Machine } from '../../machine.js';
-import { Prng } from '../../prng.js';
-import { Scenario } from '../../scenario.js';
-import { ROW } from '../../small-cluster.js';
+
+import { Scenario } from '../../fixtures/scenario.js';
+import { ROW } from '../../fixtures/small-cluster.js';
+import type { Machine } from '../../world/machine.js';
+import { Prng } from '../../world/prng.js';
 import type { Reply } from '../client.js';
 import type { RunOptions, ServerResult } from '../run-workloads.js';
 import type { Stage } from '../stage.js';

@@ -4,10 +4,10 @@
  * sides grew the collection.
  */
 import { mayHaveRows } from '../../../../cluster/collections/key-state.js';
-import type { Machine } from '../../machine.js';
-import { Prng } from '../../prng.js';
-import { Scenario } from '../../scenario.js';
-import { ROW } from '../../small-cluster.js';
+import { Scenario } from '../../fixtures/scenario.js';
+import { ROW } from '../../fixtures/small-cluster.js';
+import type { Machine } from '../../world/machine.js';
+import { Prng } from '../../world/prng.js';
 import { type Command, itemsOf } from '../client.js';
 import type { RunOptions, ServerResult } from '../run-workloads.js';
 import type { Stage } from '../stage.js';

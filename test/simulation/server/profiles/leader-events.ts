@@ -2,10 +2,10 @@
  * Faults and membership changes that are injected one at a time while clients update keys that need a single leader.
  */
 
-import { pendingConvergence } from '../../pending-convergence.js';
-import { Prng } from '../../prng.js';
-import { Scenario } from '../../scenario.js';
-import type { SmallCluster } from '../../small-cluster.js';
+import { pendingConvergence } from '../../checkers/pending-convergence.js';
+import { Scenario } from '../../fixtures/scenario.js';
+import type { SmallCluster } from '../../fixtures/small-cluster.js';
+import { Prng } from '../../world/prng.js';
 import type { RunOptions, ServerResult } from '../run-workloads.js';
 import { serializedUpdates, type Transfers } from '../workloads/serialized-updates.js';
 import { type Load, runProfile, underLoad } from './run-profile.js';

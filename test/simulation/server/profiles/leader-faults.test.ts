@@ -1,6 +1,6 @@
 import test from 'ava';
 import { sampledVariants } from '../../../run-mode.js';
-import { TEST_TIMEOUT_MS } from '../../test-timeout.js';
+import { TEST_TIMEOUT_MS } from '../../fixtures/test-timeout.js';
 import { FAULT_CASES, runFaultCase } from './leader-faults.js';
 
 for (const [when, faultCase] of sampledVariants(Object.entries(FAULT_CASES), 12)) {

@@ -3,8 +3,9 @@
  * increments and locks on the same keys (`serialized-updates.ts`). Every node is the first primary of some keys, a
  * later primary of others, and a fallback for the rest.
  */
-import { Prng } from '../../prng.js';
-import { Scenario } from '../../scenario.js';
+
+import { Scenario } from '../../fixtures/scenario.js';
+import { Prng } from '../../world/prng.js';
 import type { Stage } from '../stage.js';
 import { serializedUpdates } from '../workloads/serialized-updates.js';
 import { LEADER_LOAD } from './leader-events.js';

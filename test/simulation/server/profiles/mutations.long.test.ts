@@ -4,9 +4,9 @@ import { Growth } from '../../../../cluster/collections/growth.js';
 import { Assumptions } from '../../../../cluster/executor/assumptions.js';
 import { LockTable } from '../../../../cluster/executor/lock-table.js';
 import { Grants } from '../../../../cluster/remote-locks/grants.js';
-import { MUTATIONS as WITHOUT } from '../../commit-mutations.js';
-import { stubMethod } from '../../stub-method.js';
-import { TEST_TIMEOUT_MS } from '../../test-timeout.js';
+import { MUTATIONS as WITHOUT } from '../../commits/commit-mutations.js';
+import { stubMethod } from '../../fixtures/stub-method.js';
+import { TEST_TIMEOUT_MS } from '../../fixtures/test-timeout.js';
 import { PROFILES } from './profiles.js';
 
 const SEEDS_MAX = 200;

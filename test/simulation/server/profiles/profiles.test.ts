@@ -1,6 +1,6 @@
 import test from 'ava';
 import { byMode } from '../../../run-mode.js';
-import { TEST_TIMEOUT_MS } from '../../test-timeout.js';
+import { TEST_TIMEOUT_MS } from '../../fixtures/test-timeout.js';
 import { PROFILES } from './profiles.js';
 import { FAULT_MIXES, TRANSACTION_SEEDS } from './repeated-faults.js';
 

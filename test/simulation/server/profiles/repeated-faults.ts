@@ -1,7 +1,7 @@
 /** Transactions or collections under steady load, while faults repeat without a wait for the cluster to recover. */
-import { INJECTORS, type InjectorKind } from '../../fault-injectors.js';
-import { Prng } from '../../prng.js';
-import { ROW, STRICT_ROW } from '../../small-cluster.js';
+import { INJECTORS, type InjectorKind } from '../../fixtures/fault-injectors.js';
+import { ROW, STRICT_ROW } from '../../fixtures/small-cluster.js';
+import { Prng } from '../../world/prng.js';
 import type { CreateWorkload, RunOptions, ServerResult } from '../run-workloads.js';
 import { markedWords, members, recreatedSet } from '../workloads/elements.js';
 import { increments, pushesAndPops } from '../workloads/traced-commands.js';

@@ -1,7 +1,7 @@
 /** A profile runs fixed workloads with the default quorums, under faults that `simulateServer` does not draw. */
-import { leaksAt } from '../../leaks.js';
-import { pendingConvergence } from '../../pending-convergence.js';
-import { ROW } from '../../small-cluster.js';
+import { leaksAt } from '../../checkers/leaks.js';
+import { pendingConvergence } from '../../checkers/pending-convergence.js';
+import { ROW } from '../../fixtures/small-cluster.js';
 import type { Reply } from '../client.js';
 import { type Configuration, defaultConfiguration } from '../configuration.js';
 import { type Plan, runWorkloads, type ServerResult, type Step } from '../run-workloads.js';

@@ -1,6 +1,6 @@
 /** A healthy cluster with one client at each node, and the means to aim requests at it. */
 import assert from 'node:assert/strict';
-import type { Machine } from '../../machine.js';
+import type { Machine } from '../../world/machine.js';
 import type { Client, Command, Reply } from '../client.js';
 import type { Stage } from '../stage.js';
 

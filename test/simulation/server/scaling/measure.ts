@@ -1,7 +1,8 @@
 /** Runs all requests, a saturating load, background work and restarts on one cluster, and records their traffic. */
-import type { Machine } from '../../machine.js';
-import { ROW } from '../../small-cluster.js';
-import { strictProblems } from '../../strict.js';
+
+import { ROW } from '../../fixtures/small-cluster.js';
+import { strictProblems } from '../../strict/strict.js';
+import type { Machine } from '../../world/machine.js';
 import type { Command } from '../client.js';
 import { onHealthyCluster } from '../healthy-cluster.js';
 import { Bench, succeed } from './bench.js';

@@ -3,7 +3,7 @@
  * From 12 nodes to 48, linear growth is a factor of four.
  */
 import test, { type ExecutionContext } from 'ava';
-import { TEST_TIMEOUT_MS } from '../../test-timeout.js';
+import { TEST_TIMEOUT_MS } from '../../fixtures/test-timeout.js';
 import { LOADS, type Measurement, measure, OUTAGES, UPDATE_SUBJECTS } from './measure.js';
 import { REQUESTS } from './requests.js';
 import { BACKGROUND, type Tally } from './traffic.js';

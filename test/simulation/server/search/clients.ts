@@ -1,6 +1,6 @@
 /** The clients of one site: writers, searchers, and an operator who flushes, swaps and replaces the index. */
 import { readDocument } from '../../../../server/search/feed/read-document.js';
-import type { Machine } from '../../machine.js';
+import type { Machine } from '../../world/machine.js';
 import { type Client, type Command, itemsOf, type Outcome, type Reply, stringsOf } from '../client.js';
 import { stallLink } from '../faults.js';
 import type { Stage } from '../stage.js';

@@ -1,7 +1,7 @@
 /** What happens to the cluster while its clients write and search. Each event ends with a healthy, idle cluster. */
 import type { KeyspaceRow } from '../../../../cluster/placement/keyspaces/keyspaces.js';
-import type { Machine } from '../../machine.js';
-import { Scenario } from '../../scenario.js';
+import { Scenario } from '../../fixtures/scenario.js';
+import type { Machine } from '../../world/machine.js';
 import type { Configuration } from '../configuration.js';
 import { type Burst, injectFault, recover } from '../faults.js';
 import { joinDuring, workAroundChanges } from '../order/join.js';

@@ -5,7 +5,7 @@ import { QUERY_KIND } from '../../../../cluster/wire/queries.js';
 import type { StepName } from '../../../../server/search/coordination/messages.js';
 import { LocalRead } from '../../../../server/search/feed/local-read.js';
 import { RETURNED_FIELDS_MAX } from '../../../../server/search/limits.js';
-import { stubMethod } from '../../stub-method.js';
+import { stubMethod } from '../../fixtures/stub-method.js';
 import { type Command, itemsOf } from '../client.js';
 import { beforeFirst, COUNT, DOCUMENTS, type Scene, totalOf, withIndex } from './scene.js';
 

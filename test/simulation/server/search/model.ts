@@ -1,6 +1,6 @@
 /** The states that each key may have had at each time, from the clients' writes and their replies. */
 import type { IndexDefinition } from '../../../../server/search/definition/definition.js';
-import { EPOCH_MS } from '../../machine.js';
+import { EPOCH_MS } from '../../world/machine.js';
 import type { Outcome } from '../client.js';
 import type { Effect } from './random-writes.js';
 import { deadlinesOf, distinct, type State, stateAt } from './values.js';

@@ -1,5 +1,5 @@
 /** Draws schemas, field values and searches from a small vocabulary, so that matches and ties are common. */
-import type { Prng } from '../../prng.js';
+import type { Prng } from '../../world/prng.js';
 import type { Json } from './values.js';
 
 export type DocumentType = 'hash' | 'json';

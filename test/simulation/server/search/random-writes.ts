@@ -1,5 +1,5 @@
 /** Draws writes, each with its effect on the model. A command that Redis would reject changes nothing. */
-import type { Prng } from '../../prng.js';
+import type { Prng } from '../../world/prng.js';
 import type { Command } from '../client.js';
 import { type DocumentType, drawHashText, drawMember, FIELD_NAMES, type FieldName } from './random-requests.js';
 import { fieldsOf, type HashField, type Json, type State, withFields } from './values.js';

@@ -6,8 +6,8 @@ import { ArrivalLog } from '../../../../server/search/feed/arrival-log.js';
 import { DeadlineHeap } from '../../../../server/search/feed/deadline-heap.js';
 import { DocumentIndex } from '../../../../server/search/index/document-index.js';
 import { byMode, SEED } from '../../../run-mode.js';
-import { stubMethod } from '../../stub-method.js';
-import { TEST_TIMEOUT_MS } from '../../test-timeout.js';
+import { stubMethod } from '../../fixtures/stub-method.js';
+import { TEST_TIMEOUT_MS } from '../../fixtures/test-timeout.js';
 import { type Mutation, testMutations } from '../order/mutation-search.js';
 import { simulateSearch } from './run.js';
 

@@ -1,7 +1,7 @@
 /** A second site is linked. Both write the same keys, and once they have merged, both must find the same documents. */
 import assert from 'node:assert/strict';
 import type { Sites } from '../../../../cluster/sites/sites.js';
-import { LINK_PORT } from '../../cluster.js';
+import { LINK_PORT } from '../../world/cluster.js';
 import type { Stage } from '../stage.js';
 import type { SearchClients } from './clients.js';
 import { REPLICATION_US } from './events.js';

@@ -2,7 +2,7 @@
  * Checks a history of shard channels against the manual. A fault excuses only the pairs of nodes that it separates, so
  * the failure of a channel's home excuses nothing between two other nodes.
  */
-import type { Machine } from '../../machine.js';
+import type { Machine } from '../../world/machine.js';
 
 /** A message is delivered within this time of its publisher's reply. */
 export const DELIVERY_US = 50_000;

@@ -2,8 +2,8 @@ import test, { type ExecutionContext } from 'ava';
 import { Audiences } from '../../../../cluster/services/pubsub/shards/audiences.js';
 import { Registry } from '../../../../cluster/services/pubsub/shards/registry.js';
 import { byMode, SEED } from '../../../run-mode.js';
-import { stubMethod } from '../../stub-method.js';
-import { TEST_TIMEOUT_MS } from '../../test-timeout.js';
+import { stubMethod } from '../../fixtures/stub-method.js';
+import { TEST_TIMEOUT_MS } from '../../fixtures/test-timeout.js';
 import { EVENT_NAMES, type EventName, simulateShardChannels } from './run.js';
 
 const MUTATION_SEEDS_MAX = 50;

@@ -1,7 +1,7 @@
 /** Runs clients of shard channels through one kind of event, which usually hits the home of a channel. */
 import { VERSION_MAX, VERSION_MIN } from '../../../../cluster/wire/versions.js';
-import type { Machine } from '../../machine.js';
-import { ROW } from '../../small-cluster.js';
+import { ROW } from '../../fixtures/small-cluster.js';
+import type { Machine } from '../../world/machine.js';
 import { Client } from '../client.js';
 import { onHealthyCluster } from '../healthy-cluster.js';
 import type { Stage } from '../stage.js';

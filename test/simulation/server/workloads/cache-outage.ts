@@ -2,7 +2,7 @@
  * A cache purges tombstones while a node is absent. When the node returns, no deleted, evicted or overwritten value
  * does.
  */
-import type { Machine } from '../../machine.js';
+import type { Machine } from '../../world/machine.js';
 import { type Client, type Command, stringsOf } from '../client.js';
 import type { Stage, Workload } from '../stage.js';
 import { evict, isPurged } from './evicted-keys.js';

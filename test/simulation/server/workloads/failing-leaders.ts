@@ -2,7 +2,7 @@
  * Clients of other nodes keep working on the keys of a leader that crashes or pauses. Plain reads may then be stale, and
  * a plain `SET` may win over a concurrent write, but it takes effect once. All other writes stay serializable.
  */
-import type { Machine } from '../../machine.js';
+import type { Machine } from '../../world/machine.js';
 import type { Client } from '../client.js';
 import { recoversReplies } from '../configuration.js';
 import { type Burst, injectFault } from '../faults.js';

@@ -2,7 +2,7 @@
  * A client polls a key at its leader, which therefore holds a lease. A write then bypasses the leader,
  * while clocks drift. No read may miss a value that any client knew of when the read was sent.
  */
-import type { Machine } from '../../machine.js';
+import type { Machine } from '../../world/machine.js';
 import { type Client, itemsOf } from '../client.js';
 import type { Configuration } from '../configuration.js';
 import { recover } from '../faults.js';

@@ -1,5 +1,11 @@
 /** "A change of one key is atomic". Transfers, appends, increments and locks all go wrong if a key has two leaders. */
-import { checkLocks, checkOperations, END_OF_TOKEN, type LockHold, type Operation } from '../../leader-checks.js';
+import {
+  checkLocks,
+  checkOperations,
+  END_OF_TOKEN,
+  type LockHold,
+  type Operation,
+} from '../../checkers/leader-checks.js';
 import { type Client, itemsOf } from '../client.js';
 import type { CreateWorkload } from '../run-workloads.js';
 import type { Stage, Workload } from '../stage.js';

@@ -2,7 +2,7 @@ import test from 'ava';
 import { ElementExpiries } from '../../../../cluster/collections/element-expiries.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import type { Element } from '../../../../cluster/versioning/collection.js';
-import { Prng } from '../../../simulation/prng.js';
+import { Prng } from '../../../simulation/world/prng.js';
 
 const ACTOR = '0a'.repeat(8) as ActorId;
 

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { sorted } from '../../../../cluster/collections/sorted.js';
 import { ITEMS_PER_STEP } from '../../../../server/datatypes/work.js';
-import { Prng } from '../../../simulation/prng.js';
+import { Prng } from '../../../simulation/world/prng.js';
 
 for (const size of [0, 1, ITEMS_PER_STEP, ITEMS_PER_STEP + 1, 7 * ITEMS_PER_STEP]) {
   test(`${size} items are sorted incrementally`, (t) => {

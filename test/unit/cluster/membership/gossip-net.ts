@@ -12,7 +12,7 @@ import type { NodeId } from '../../../../cluster/ring/ring.js';
 import { STORAGE_KIND, storageKey } from '../../../../cluster/storage/disk/layout.js';
 import { writeRows } from '../../../../cluster/storage/disk/store-calls.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
-import { type MemoryDisk, MemoryStore } from '../../../simulation/memory-store.js';
+import { type MemoryDisk, MemoryStore } from '../../../simulation/world/memory-store.js';
 import { ManualTimers, RecordingLog } from '../storage/disk/manual-world.js';
 import { PARTITIONS } from './membership-fixtures.js';
 

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { Partners } from '../../../../cluster/membership/gossip.js';
 import { longTest } from '../../../long-test.js';
-import { Prng } from '../../../simulation/prng.js';
+import { Prng } from '../../../simulation/world/prng.js';
 import type { GossipNode } from './gossip-net.js';
 import { GossipNet } from './gossip-net.js';
 import { memberAt } from './membership-fixtures.js';

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { checkStandalone } from '../../../../cluster/membership/open-membership.js';
 import { STORAGE_KIND, storageKey } from '../../../../cluster/storage/disk/layout.js';
-import { MemoryStore } from '../../../simulation/memory-store.js';
+import { MemoryStore } from '../../../simulation/world/memory-store.js';
 import { GossipNet } from './gossip-net.js';
 import { memberAt, PARTITIONS } from './membership-fixtures.js';
 

@@ -6,7 +6,7 @@ import type { NodeId } from '../../../../cluster/ring/ring.js';
 import { HybridClock } from '../../../../cluster/versioning/hybrid-clock.js';
 import type { Peer, ReplyHandler } from '../../../../cluster/wire/peer.js';
 import { QUERY_KIND } from '../../../../cluster/wire/queries.js';
-import { type MemoryDisk, MemoryStore } from '../../../simulation/memory-store.js';
+import { type MemoryDisk, MemoryStore } from '../../../simulation/world/memory-store.js';
 import { ManualWorld } from '../storage/disk/manual-world.js';
 
 const PROPAGATION_MS = 100;

@@ -12,7 +12,7 @@ import type { HybridClock } from '../../../../cluster/versioning/hybrid-clock.js
 import { LinkNotices } from '../../../../cluster/wire/link-notices.js';
 import { VERSION_MAX } from '../../../../cluster/wire/versions.js';
 import { SEED } from '../../../run-mode.js';
-import { Prng } from '../../../simulation/prng.js';
+import { Prng } from '../../../simulation/world/prng.js';
 import { addressAt } from '../../address-at.js';
 import { OBJECT } from '../wire/golden.js';
 import { Pair, ReplyLog } from '../wire/pair.js';

@@ -7,7 +7,7 @@ import {
   prefixesOf,
   withChanges,
 } from '../../../../cluster/strict/rules.js';
-import { ROW } from '../../../simulation/small-cluster.js';
+import { ROW } from '../../../simulation/fixtures/small-cluster.js';
 
 const LOCKS = new Map([['lock:', 3]]);
 

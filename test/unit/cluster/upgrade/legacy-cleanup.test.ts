@@ -2,7 +2,7 @@ import test from 'ava';
 import { STORAGE_KIND, storageKey } from '../../../../cluster/storage/disk/layout.js';
 import { writeRows } from '../../../../cluster/storage/disk/store-calls.js';
 import { removeSavedTrees } from '../../../../cluster/upgrade/legacy-cleanup.js';
-import { MemoryStore } from '../../../simulation/memory-store.js';
+import { MemoryStore } from '../../../simulation/world/memory-store.js';
 import { ManualWorld } from '../storage/disk/manual-world.js';
 
 test('legacy cleanup removes saved Merkle trees and nothing else', async (t) => {

@@ -3,7 +3,7 @@ import { StoreError } from '../../../../cluster/ports/store.js';
 import { DISK_FORMAT, STORAGE_KIND, storageKey } from '../../../../cluster/storage/disk/layout.js';
 import { Upgrade } from '../../../../cluster/upgrade/upgrade.js';
 import { VERSION_MAX, VERSION_MIN } from '../../../../cluster/wire/versions.js';
-import { MemoryStore } from '../../../simulation/memory-store.js';
+import { MemoryStore } from '../../../simulation/world/memory-store.js';
 import { ManualWorld } from '../storage/disk/manual-world.js';
 import { write } from '../storage/disk/store-contract.js';
 

@@ -3,7 +3,7 @@ import test from 'ava';
 import { type Element, encodeCollection } from '../../../../cluster/versioning/collection.js';
 import { ElementList } from '../../../../cluster/versioning/element-list.js';
 import { byMode, SEED } from '../../../run-mode.js';
-import { Prng } from '../../../simulation/prng.js';
+import { Prng } from '../../../simulation/world/prng.js';
 import { ACTORS } from './objects.js';
 
 const clock = new Map(ACTORS.map((actor) => [actor, 100]));

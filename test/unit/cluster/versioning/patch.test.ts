@@ -5,7 +5,7 @@ import { objectError } from '../../../../cluster/versioning/codec.js';
 import { encodeReplacing } from '../../../../cluster/versioning/encoded.js';
 import { applyPatch, patchOf } from '../../../../cluster/versioning/patch.js';
 import { byMode, SEED } from '../../../run-mode.js';
-import { Prng } from '../../../simulation/prng.js';
+import { Prng } from '../../../simulation/world/prng.js';
 import { Side } from '../collections/partition-side.js';
 import { ACTORS } from './objects.js';
 

@@ -17,7 +17,7 @@ import {
 import { expirePlainString, writeString } from '../../../../cluster/versioning/merging/string-write.js';
 import type { Sibling } from '../../../../cluster/versioning/object.js';
 import { byMode, SEED } from '../../../run-mode.js';
-import { Prng } from '../../../simulation/prng.js';
+import { Prng } from '../../../simulation/world/prng.js';
 import { COMMANDS, heldOf, meet, requestOf, Side } from '../collections/partition-side.js';
 import { updateEnv } from '../updates/update-env.js';
 import { ACTORS } from './objects.js';

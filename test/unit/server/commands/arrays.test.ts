@@ -12,7 +12,7 @@ import { RDB_VERSION } from '../../../../server/datatypes/rdb/rdb-codec.js';
 import { KeyExport } from '../../../../server/migration/import-export/export-keys.js';
 import { KeyImport } from '../../../../server/migration/import-export/import-keys.js';
 import { longTest } from '../../../long-test.js';
-import { MemoryStore } from '../../../simulation/memory-store.js';
+import { MemoryStore } from '../../../simulation/world/memory-store.js';
 import { restored } from '../datatypes/rdb/words.js';
 import { bulk, LiveServer } from './live-server.js';
 

@@ -10,7 +10,7 @@ import { siblingsIn } from '../../../../cluster/versioning/codec.js';
 import { LARGE } from '../../../../cluster/versioning/kinds.js';
 import { waitUntil } from '../../../../scripts/harness/processes/wait.js';
 import { byMode, SEED } from '../../../run-mode.js';
-import { Prng } from '../../../simulation/prng.js';
+import { Prng } from '../../../simulation/world/prng.js';
 import { LiveServer, type RawClient } from './live-server.js';
 
 /** Initial element counts. A large collection is stored as one row per element, a small one as a single row. */

@@ -5,7 +5,7 @@ import { toRead } from '../../../../cluster/executor/locked-key.js';
 import { Session } from '../../../../cluster/routing/session.js';
 import { waitUntil } from '../../../../scripts/harness/processes/wait.js';
 import { encodeCommand } from '../../../../server/protocol/resp/encode-command.js';
-import { stubMethod } from '../../../simulation/stub-method.js';
+import { stubMethod } from '../../../simulation/fixtures/stub-method.js';
 import { bulk, LiveServer } from './live-server.js';
 
 const DEADLINE_MS = 120_000;

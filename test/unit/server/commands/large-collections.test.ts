@@ -5,7 +5,7 @@ import test from 'ava';
 import { NodeTimers } from '../../../../cluster/ports/node-timers.js';
 import { waitUntil } from '../../../../scripts/harness/processes/wait.js';
 import { longTest } from '../../../long-test.js';
-import { MemoryStore } from '../../../simulation/memory-store.js';
+import { MemoryStore } from '../../../simulation/world/memory-store.js';
 import { bulk, LiveServer, type RawClient } from './live-server.js';
 
 const COUNT = 12_000;

@@ -17,7 +17,7 @@ import { encodeReplacing } from '../../../../cluster/versioning/encoded.js';
 import { COUNTERS_PER_MS } from '../../../../cluster/versioning/hybrid-clock.js';
 import { stagingActor } from '../../../../cluster/versioning/staged-rows.js';
 import { SortedSet } from '../../../../server/types/sorted-set/sorted-set.js';
-import { stubMethod } from '../../../simulation/stub-method.js';
+import { stubMethod } from '../../../simulation/fixtures/stub-method.js';
 import { LiveServer } from './live-server.js';
 
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, at) => at);

@@ -31,7 +31,7 @@ import { FaultInjection } from '../../../../server/net/fault-injection/fault-inj
 import { TransportSecurity } from '../../../../server/net/tls/transport-security.js';
 import { prepareServer } from '../../../../server/process/assemble-server.js';
 import { settingsOfNode } from '../../../../server/process/node-options.js';
-import { MemoryStore } from '../../../simulation/memory-store.js';
+import { MemoryStore } from '../../../simulation/world/memory-store.js';
 
 /** Guards against hangs. This is not a performance requirement. */
 const DEADLINE_MS = 120_000;

@@ -2,7 +2,7 @@
 import { setImmediate } from 'node:timers/promises';
 import test from 'ava';
 import { byMode } from '../../../run-mode.js';
-import { Prng } from '../../../simulation/prng.js';
+import { Prng } from '../../../simulation/world/prng.js';
 import { bulk, LiveServer } from './live-server.js';
 
 test('a pipeline spanning several socket reads stays ordered when every second command must run alone', async (t) => {

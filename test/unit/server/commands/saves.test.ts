@@ -6,7 +6,7 @@ import { NodeTimers } from '../../../../cluster/ports/node-timers.js';
 import { waitUntil } from '../../../../scripts/harness/processes/wait.js';
 import { readInfo } from '../../../../server/client/info-text.js';
 import { FileParser } from '../../../../server/datatypes/rdb/file-parser.js';
-import { MemoryStore } from '../../../simulation/memory-store.js';
+import { MemoryStore } from '../../../simulation/world/memory-store.js';
 import { LiveServer, type RawClient } from './live-server.js';
 
 const DEADLINE_MS = 60_000;

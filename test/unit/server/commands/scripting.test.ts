@@ -6,7 +6,7 @@ import { repliesSynchronously } from '../../../../server/protocol/catalog/descri
 import { requestOf } from '../../../commands/request.js';
 import { oddCommand } from '../../../fuzz/hostile-requests.js';
 import { longTest } from '../../../long-test.js';
-import { Prng } from '../../../simulation/prng.js';
+import { Prng } from '../../../simulation/world/prng.js';
 import { bulk, LiveServer, type RawClient } from './live-server.js';
 
 async function serverOf(t: ExecutionContext): Promise<LiveServer> {

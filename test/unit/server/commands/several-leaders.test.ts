@@ -9,7 +9,7 @@ import { rowsQuery } from '../../../../cluster/remote-locks/rows-message.js';
 import { QUERY_KIND, Queries } from '../../../../cluster/wire/queries.js';
 import { freePorts } from '../../../../scripts/harness/processes/ports.js';
 import { waitUntil } from '../../../../scripts/harness/processes/wait.js';
-import { stubMethod } from '../../../simulation/stub-method.js';
+import { stubMethod } from '../../../simulation/fixtures/stub-method.js';
 import { LiveServer } from './live-server.js';
 
 const DEADLINE_MS = 120_000;

@@ -3,7 +3,7 @@ import test from 'ava';
 import { NodeTimers } from '../../../../cluster/ports/node-timers.js';
 import type { Store, StoreScan } from '../../../../cluster/ports/store.js';
 import { STORAGE_KIND } from '../../../../cluster/storage/disk/layout.js';
-import { MemoryStore } from '../../../simulation/memory-store.js';
+import { MemoryStore } from '../../../simulation/world/memory-store.js';
 import { bulk, LiveServer } from './live-server.js';
 
 const KEYS = 100;

@@ -1,7 +1,7 @@
 /** Tests how concurrent changes to a collection on two nodes are merged, as documented in server/docs/conflicts.md. */
 import test, { type ExecutionContext } from 'ava';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
-import { Prng } from '../../../simulation/prng.js';
+import { Prng } from '../../../simulation/world/prng.js';
 import { meet, Side } from '../../cluster/collections/partition-side.js';
 
 type Commands = readonly string[];

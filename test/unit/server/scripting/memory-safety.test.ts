@@ -10,7 +10,7 @@ import { treeOf } from '../../../commands/reply-tree.js';
 import { CRASHED, extremeCall, HEALTH_CHECK, LIST_FUNCTIONS, NUMBERS } from '../../../fuzz/lua-calls.js';
 import { longTest } from '../../../long-test.js';
 import { byMode, SEED } from '../../../run-mode.js';
-import { Prng } from '../../../simulation/prng.js';
+import { Prng } from '../../../simulation/world/prng.js';
 
 const CALLS_PER_FUNCTION = byMode(60, 1500);
 /** Replaces `lua-time-limit`. The engine checks it about once per thousand instructions. */

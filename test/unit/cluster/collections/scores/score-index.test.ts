@@ -8,8 +8,8 @@ import { NodeTimers } from '../../../../../cluster/ports/node-timers.js';
 import { StoreError } from '../../../../../cluster/ports/store.js';
 import { compareMembers } from '../../../../../server/types/sorted-set/sorted-set.js';
 import { SEED } from '../../../../run-mode.js';
-import { type MemoryDisk, MemoryStore } from '../../../../simulation/memory-store.js';
-import { Prng } from '../../../../simulation/prng.js';
+import { type MemoryDisk, MemoryStore } from '../../../../simulation/world/memory-store.js';
+import { Prng } from '../../../../simulation/world/prng.js';
 
 async function keysOf(index: ScoreIndex): Promise<string[]> {
   const keys: string[] = [];

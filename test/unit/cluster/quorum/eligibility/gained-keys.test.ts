@@ -6,7 +6,7 @@ import type { NodeId } from '../../../../../cluster/ring/ring.js';
 import type { HashSlot } from '../../../../../cluster/ring/slots.js';
 import { QUERY_KIND } from '../../../../../cluster/wire/queries.js';
 import { SEED } from '../../../../run-mode.js';
-import { Prng } from '../../../../simulation/prng.js';
+import { Prng } from '../../../../simulation/world/prng.js';
 import { SLOT_OF_OWN } from '../../../scripted-node.js';
 import { EligibilityNode } from './eligibility-node.js';
 

@@ -7,7 +7,7 @@ import { ELIGIBLE_DELAY_MS } from '../../../../../cluster/quorum/eligibility/lim
 import { CatchUp } from '../../../../../cluster/repair/anti-entropy/catch-up.js';
 import { CATCH_UP_RETRY_MS } from '../../../../../cluster/repair/anti-entropy/limits.js';
 import { SyncCoverage } from '../../../../../cluster/repair/anti-entropy/sync-coverage.js';
-import { ROW } from '../../../../simulation/small-cluster.js';
+import { ROW } from '../../../../simulation/fixtures/small-cluster.js';
 import { EligibilityNode, W } from '../../quorum/eligibility/eligibility-node.js';
 
 const NODES = 5;

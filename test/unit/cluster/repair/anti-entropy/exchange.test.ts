@@ -7,7 +7,7 @@ import { dataKey } from '../../../../../cluster/storage/disk/layout.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
 import { encodeObject } from '../../../../../cluster/versioning/codec.js';
 import { longTest } from '../../../../long-test.js';
-import { MemoryStore } from '../../../../simulation/memory-store.js';
+import { MemoryStore } from '../../../../simulation/world/memory-store.js';
 import { ManualWorld } from '../../storage/disk/manual-world.js';
 import { foreignObject } from '../../storage/replica/opened-replica.js';
 import { LoopNode, type LoopPeer, Traffic } from './loop-cluster.js';

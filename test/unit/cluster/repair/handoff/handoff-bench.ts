@@ -5,7 +5,7 @@ import { OrphanSweep } from '../../../../../cluster/repair/handoff/orphan-sweep.
 import type { HashSlot } from '../../../../../cluster/ring/slots.js';
 import { type Durability, LOG } from '../../../../../cluster/storage/replica/replica.js';
 import type { ObjectBytes } from '../../../../../cluster/versioning/codec.js';
-import type { MemoryDisk } from '../../../../simulation/memory-store.js';
+import type { MemoryDisk } from '../../../../simulation/world/memory-store.js';
 import { addressAt } from '../../../address-at.js';
 import { type FakePeer, FakePeers, type SentPut } from '../../../fake-peer.js';
 import {

@@ -11,7 +11,7 @@ import { type Partition, partitionOf, slotOf } from '../../../../../cluster/ring
 import { STORAGE_KIND, storageKey } from '../../../../../cluster/storage/disk/layout.js';
 import { writeRows } from '../../../../../cluster/storage/disk/store-calls.js';
 import { FSYNC, STORED } from '../../../../../cluster/storage/replica/replica.js';
-import type { MemoryDisk } from '../../../../simulation/memory-store.js';
+import type { MemoryDisk } from '../../../../simulation/world/memory-store.js';
 import { addressAt } from '../../../address-at.js';
 import { ManualWorld } from '../../storage/disk/manual-world.js';
 import { foreignObject, visibleValue } from '../../storage/replica/opened-replica.js';

@@ -16,7 +16,7 @@ import { recoverJournal } from '../../../../../cluster/storage/journal/journal-r
 import { Replica } from '../../../../../cluster/storage/replica/replica.js';
 import { HybridClock } from '../../../../../cluster/versioning/hybrid-clock.js';
 import { QUERY_KIND, Queries } from '../../../../../cluster/wire/queries.js';
-import { type MemoryDisk, MemoryStore } from '../../../../simulation/memory-store.js';
+import { type MemoryDisk, MemoryStore } from '../../../../simulation/world/memory-store.js';
 import type { ManualWorld } from '../../storage/disk/manual-world.js';
 import { visibleValue } from '../../storage/replica/opened-replica.js';
 import { Links } from './linked-peer.js';

@@ -22,7 +22,7 @@ import { HybridClock } from '../../../../../cluster/versioning/hybrid-clock.js';
 import type { Sibling } from '../../../../../cluster/versioning/object.js';
 import type { Peer, ReplyHandler } from '../../../../../cluster/wire/peer.js';
 import { QUERY_KIND, Queries } from '../../../../../cluster/wire/queries.js';
-import type { MemoryDisk } from '../../../../simulation/memory-store.js';
+import type { MemoryDisk } from '../../../../simulation/world/memory-store.js';
 import { valuesOf } from '../../../fake-peer.js';
 import { ManualWorld } from '../../storage/disk/manual-world.js';
 import { OpenedReplica, PARTITIONS, partitionOfKey } from '../../storage/replica/opened-replica.js';

@@ -9,7 +9,7 @@ import { DurableRow } from '../../../../../cluster/storage/disk/durable-row.js';
 import { HybridClock } from '../../../../../cluster/versioning/hybrid-clock.js';
 import type { Peer, ReplyHandler } from '../../../../../cluster/wire/peer.js';
 import { QUERY_KIND } from '../../../../../cluster/wire/queries.js';
-import { type MemoryDisk, MemoryStore } from '../../../../simulation/memory-store.js';
+import { type MemoryDisk, MemoryStore } from '../../../../simulation/world/memory-store.js';
 import { ManualWorld } from '../../storage/disk/manual-world.js';
 
 const YEAR_MS = 31_536_000_000;

@@ -10,7 +10,7 @@ import { versionFingerprint } from '../../../../../cluster/versioning/encoded.js
 import { newerDotFirst, type VersionVector } from '../../../../../cluster/versioning/object.js';
 import { isHidden, stagingActorsOf } from '../../../../../cluster/versioning/staged-rows.js';
 import { byMode, SEED } from '../../../../run-mode.js';
-import { Prng } from '../../../../simulation/prng.js';
+import { Prng } from '../../../../simulation/world/prng.js';
 
 const PARTITION = 0 as Partition;
 const OWNER = new Address(PARTITION, 0, 'set');

@@ -5,7 +5,7 @@ import { Address } from '../../../../../cluster/ring/address.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { ExpiryIndex } from '../../../../../cluster/storage/counts/expiry-index.js';
 import { EXPIRY_ROWS } from '../../../../../cluster/storage/counts/limits.js';
-import { MemoryStore } from '../../../../simulation/memory-store.js';
+import { MemoryStore } from '../../../../simulation/world/memory-store.js';
 
 test('the expiry index returns every key, also an overdue one, and never reads behind its last page', async (t) => {
   /** Each round adds one batch that expires this many seconds from now, and then reads some pages. */

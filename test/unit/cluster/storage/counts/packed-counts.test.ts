@@ -6,7 +6,7 @@ import { CollectionCounts } from '../../../../../cluster/storage/counts/collecti
 import { PackedCounts } from '../../../../../cluster/storage/counts/packed-counts.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
 import { SEED } from '../../../../run-mode.js';
-import { Prng } from '../../../../simulation/prng.js';
+import { Prng } from '../../../../simulation/world/prng.js';
 import { addressAt } from '../../../address-at.js';
 
 test(`packed counts behave like a map while they grow and shrink (seed ${SEED})`, (t) => {

@@ -2,7 +2,7 @@ import test from 'ava';
 import { NodeTimers } from '../../../../../cluster/ports/node-timers.js';
 import { StoreError } from '../../../../../cluster/ports/store.js';
 import { withChecksums } from '../../../../../cluster/storage/disk/checksummed-store.js';
-import { MemoryStore } from '../../../../simulation/memory-store.js';
+import { MemoryStore } from '../../../../simulation/world/memory-store.js';
 import { assertStoreContract, read, write } from './store-contract.js';
 
 const KEY = Buffer.from('key');

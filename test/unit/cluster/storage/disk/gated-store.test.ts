@@ -4,7 +4,7 @@ import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { GatedStore } from '../../../../../cluster/storage/disk/gated-store.js';
 import { kindRange, partitionRange, STORAGE_KIND, storageKey } from '../../../../../cluster/storage/disk/layout.js';
 import { readRow, writeRows } from '../../../../../cluster/storage/disk/store-calls.js';
-import { MemoryStore } from '../../../../simulation/memory-store.js';
+import { MemoryStore } from '../../../../simulation/world/memory-store.js';
 import { ManualWorld } from './manual-world.js';
 
 const [HELD, FREE] = [1 as Partition, 2 as Partition];

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { StoreError } from '../../../../../cluster/ports/store.js';
 import { Identity } from '../../../../../cluster/storage/disk/identity.js';
-import { type MemoryDisk, MemoryStore } from '../../../../simulation/memory-store.js';
+import { type MemoryDisk, MemoryStore } from '../../../../simulation/world/memory-store.js';
 import { ManualWorld } from './manual-world.js';
 
 const SECOND_US = 1_000_000;

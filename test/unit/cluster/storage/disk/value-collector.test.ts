@@ -9,7 +9,7 @@ import { ValueFiles } from '../../../../../cluster/storage/disk/node-value-files
 import { pause } from '../../../../../scripts/harness/processes/wait.js';
 import { longTest } from '../../../../long-test.js';
 import { byMode } from '../../../../run-mode.js';
-import { MemoryStore } from '../../../../simulation/memory-store.js';
+import { MemoryStore } from '../../../../simulation/world/memory-store.js';
 import { ManualTimers } from './manual-world.js';
 import { write } from './store-contract.js';
 import {

@@ -7,7 +7,7 @@ import { withChecksums } from '../../../../../cluster/storage/disk/checksummed-s
 import { kindRange, STORAGE_KIND } from '../../../../../cluster/storage/disk/layout.js';
 import { openRocksStore } from '../../../../../cluster/storage/disk/rocks-store.js';
 import { longTest } from '../../../../long-test.js';
-import { MemoryStore } from '../../../../simulation/memory-store.js';
+import { MemoryStore } from '../../../../simulation/world/memory-store.js';
 import { ManualTimers } from './manual-world.js';
 import { snapshotDir } from './snapshot-dir.js';
 import { assertStoreContract, read, write } from './store-contract.js';

@@ -1,7 +1,7 @@
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { EntryTable } from '../../../../../cluster/storage/cache/entry-table.js';
 import { JournalRowWriter } from '../../../../../cluster/storage/journal/journal-row.js';
-import type { MemoryDisk } from '../../../../simulation/memory-store.js';
+import type { MemoryDisk } from '../../../../simulation/world/memory-store.js';
 import { addressAt } from '../../../address-at.js';
 
 /** Encodes the given records as one journal row. */

@@ -5,7 +5,7 @@ import { recoverJournal } from '../../../../../cluster/storage/journal/journal-r
 import { type Durability, FSYNC, LOG, RECORD_TRAILER_BYTES } from '../../../../../cluster/storage/replica/replica.js';
 import { decodeObject } from '../../../../../cluster/versioning/codec.js';
 import { versionFingerprint } from '../../../../../cluster/versioning/encoded.js';
-import { type MemoryDisk, MemoryStore } from '../../../../simulation/memory-store.js';
+import { type MemoryDisk, MemoryStore } from '../../../../simulation/world/memory-store.js';
 import { addressAt } from '../../../address-at.js';
 import { ManualWorld } from '../disk/manual-world.js';
 import {

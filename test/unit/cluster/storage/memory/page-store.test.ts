@@ -4,7 +4,7 @@ import type { StoreScan } from '../../../../../cluster/ports/store.js';
 import { PAGE_BYTES } from '../../../../../cluster/storage/memory/page.js';
 import { PageStore } from '../../../../../cluster/storage/memory/page-store.js';
 import { byMode } from '../../../../run-mode.js';
-import { Prng } from '../../../../simulation/prng.js';
+import { Prng } from '../../../../simulation/world/prng.js';
 import { assertStoreContract, read, write } from '../disk/store-contract.js';
 
 const newStore = () => new PageStore(new NodeTimers());

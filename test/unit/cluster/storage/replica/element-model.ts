@@ -20,7 +20,7 @@ import {
   versionFingerprint,
 } from '../../../../../cluster/versioning/encoded.js';
 import { withoutExpired } from '../../../../../cluster/versioning/expired.js';
-import type { Prng } from '../../../../simulation/prng.js';
+import type { Prng } from '../../../../simulation/world/prng.js';
 import { addressAt } from '../../../address-at.js';
 import { partitionOfKey } from './opened-replica.js';
 

@@ -5,7 +5,7 @@ import test from 'ava';
 import { NodeTimers } from '../../../../../cluster/ports/node-timers.js';
 import { openDirectoryStore } from '../../../../../cluster/storage/disk/node-directory-store.js';
 import { BUFFER, type Durability, LOG } from '../../../../../cluster/storage/replica/replica.js';
-import { Prng } from '../../../../simulation/prng.js';
+import { Prng } from '../../../../simulation/world/prng.js';
 import { addressAt } from '../../../address-at.js';
 import { ManualWorld } from '../disk/manual-world.js';
 import { ElementModel } from './element-model.js';

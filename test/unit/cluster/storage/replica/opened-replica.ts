@@ -21,7 +21,7 @@ import {
   objectLength,
   siblingValue,
 } from '../../../../../cluster/versioning/encoded.js';
-import { type MemoryDisk, MemoryStore } from '../../../../simulation/memory-store.js';
+import { type MemoryDisk, MemoryStore } from '../../../../simulation/world/memory-store.js';
 import { addressAt } from '../../../address-at.js';
 import type { ManualWorld } from '../disk/manual-world.js';
 

@@ -5,7 +5,7 @@ import type { StoreScan } from '../../../../../cluster/ports/store.js';
 import { kindRange, STORAGE_KIND, storageKey } from '../../../../../cluster/storage/disk/layout.js';
 import { readRow, writeRows } from '../../../../../cluster/storage/disk/store-calls.js';
 import { TombstoneStore } from '../../../../../cluster/storage/replica/tombstone-store.js';
-import { MemoryStore } from '../../../../simulation/memory-store.js';
+import { MemoryStore } from '../../../../simulation/world/memory-store.js';
 import { actorNamed, objectWith } from '../../../scripted-node.js';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];

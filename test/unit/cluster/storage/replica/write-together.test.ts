@@ -6,7 +6,7 @@ import { mergeTogether, whenKnown } from '../../../../../cluster/storage/replica
 import { decodeObject } from '../../../../../cluster/versioning/codec.js';
 import { type Dot, hasSeen } from '../../../../../cluster/versioning/object.js';
 import { byMode } from '../../../../run-mode.js';
-import { viewOf } from '../../../../simulation/disk-view.js';
+import { viewOf } from '../../../../simulation/world/disk-view.js';
 import { addressAt } from '../../../address-at.js';
 import { ManualWorld } from '../disk/manual-world.js';
 import { Acknowledgement, foreignObject, OpenedReplica, partitionOfKey, visibleValue } from './opened-replica.js';

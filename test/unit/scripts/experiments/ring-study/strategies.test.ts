@@ -7,7 +7,7 @@ import {
   loadsByTokenRanges,
   randomTokens,
 } from '../../../../../scripts/experiments/ring-study/strategies.js';
-import { Prng } from '../../../../simulation/prng.js';
+import { Prng } from '../../../../simulation/world/prng.js';
 
 const close = (a: number, b: number) => Math.abs(a - b) < 1e-9;
 

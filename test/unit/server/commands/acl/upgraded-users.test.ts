@@ -1,7 +1,7 @@
 /** Release 0.3.0 stored configured users in another form, which must not count as an edit of the configuration. */
 import test, { type ExecutionContext } from 'ava';
 import { NodeTimers } from '../../../../../cluster/ports/node-timers.js';
-import { type MemoryDisk, MemoryStore } from '../../../../simulation/memory-store.js';
+import { type MemoryDisk, MemoryStore } from '../../../../simulation/world/memory-store.js';
 import { bulks, LiveServer, type RawClient } from '../live-server.js';
 
 const ALICE = 'alice on nopass ~a:* +set +get';

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { NodeTimers } from '../../../../../cluster/ports/node-timers.js';
-import { type MemoryDisk, MemoryStore } from '../../../../simulation/memory-store.js';
+import { type MemoryDisk, MemoryStore } from '../../../../simulation/world/memory-store.js';
 import { LiveServer } from '../live-server.js';
 
 const SIZES = { smallElementsMax: 4 };

@@ -4,7 +4,7 @@ import type { ImportSteps } from '../../../../../server/datatypes/rdb/rdb-codec.
 import { encodeLength, encodeString } from '../../../../../server/datatypes/rdb/rdb-writer.js';
 import { LargeCollectionImport } from '../../../../../server/migration/import-export/large-collection.js';
 import { listRdb } from '../../../../../server/types/list/rdb.js';
-import { Prng } from '../../../../simulation/prng.js';
+import { Prng } from '../../../../simulation/world/prng.js';
 import { restored } from '../../datatypes/rdb/words.js';
 
 const ELEMENTS = Array.from({ length: 9_000 }, (_, index) => `element ${index % 1_000}`);

@@ -4,7 +4,7 @@ import { ReplyBuffer } from '../../../../../server/protocol/resp/reply-buffer.js
 import { Coordinator } from '../../../../../server/search/coordination/coordinator.js';
 import { CONNECTION_SEARCHES_MAX, PARSED_QUERY_BYTES_MAX, SLICE_US_MAX } from '../../../../../server/search/limits.js';
 import { searchableJson } from '../../../../../server/types/json/searchable.js';
-import { stubMethod } from '../../../../simulation/stub-method.js';
+import { stubMethod } from '../../../../simulation/fixtures/stub-method.js';
 import { startNodes, untilMatch } from './search-client.js';
 
 const MIB = 2 ** 20;

@@ -14,7 +14,7 @@ import { WorkScheduler } from '../../../../../server/search/feed/work-scheduler.
 import { parseRequest } from '../../../../../server/search/query/parse-request.js';
 import { SearchError } from '../../../../../server/search/search-error.js';
 import { SEED } from '../../../../run-mode.js';
-import { Prng } from '../../../../simulation/prng.js';
+import { Prng } from '../../../../simulation/world/prng.js';
 
 const definition = parseDefinition(['i', 'SCHEMA', 't', 'TEXT'].map((word) => Buffer.from(word)));
 const COMMON = {

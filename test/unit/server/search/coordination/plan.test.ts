@@ -7,7 +7,7 @@ import { Peer } from '../../../../../cluster/wire/peer.js';
 import { differingKeys, laggardsOf } from '../../../../../server/search/coordination/comparison.js';
 import { type Candidates, planSearch } from '../../../../../server/search/coordination/plan.js';
 import { SEED } from '../../../../run-mode.js';
-import { Prng } from '../../../../simulation/prng.js';
+import { Prng } from '../../../../simulation/world/prng.js';
 
 const CAUGHT_UP = { areAllCaughtUp: true, mayMissWrites: () => false };
 

@@ -8,7 +8,7 @@ import { statisticsOf, sumStatistics } from '../../../../../server/search/evalua
 import { DocumentIndex } from '../../../../../server/search/index/document-index.js';
 import { finish, Pace, type Work } from '../../../../../server/search/work.js';
 import { byMode, SEED } from '../../../../run-mode.js';
-import { Prng } from '../../../../simulation/prng.js';
+import { Prng } from '../../../../simulation/world/prng.js';
 import { drawMembers, drawSchema, drawSearch } from './random-searches.js';
 import { definitionOf, requestOf, validDocument } from './samples.js';
 

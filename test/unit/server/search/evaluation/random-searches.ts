@@ -1,6 +1,6 @@
 /** Draws schemas, documents and searches with every kind of field and condition, and with many ties. */
 import type { Field, IndexDefinition, VectorField } from '../../../../../server/search/definition/definition.js';
-import type { Prng } from '../../../../simulation/prng.js';
+import type { Prng } from '../../../../simulation/world/prng.js';
 import { type Argument, blobOf, type Member, type Members } from './samples.js';
 
 const WORDS = [

@@ -16,7 +16,7 @@ import {
 } from '../../../../../server/search/feed/version-table.js';
 import { ARRIVAL_BYTES, ARRIVAL_LOG_BYTES } from '../../../../../server/search/limits.js';
 import { byMode, SEED } from '../../../../run-mode.js';
-import { Prng } from '../../../../simulation/prng.js';
+import { Prng } from '../../../../simulation/world/prng.js';
 
 const STATES: readonly EntryState[] = ['document', 'failure', 'invisible'];
 

@@ -4,7 +4,7 @@ import type { Field, TextField } from '../../../../../server/search/definition/d
 import { parseDefinition } from '../../../../../server/search/definition/parse-definition.js';
 import type { Pattern, Query } from '../../../../../server/search/query/query.js';
 import { byMode, SEED } from '../../../../run-mode.js';
-import { Prng } from '../../../../simulation/prng.js';
+import { Prng } from '../../../../simulation/world/prng.js';
 import { bytesOf, DEFINITION, errorOf, printed, requestOf, SCHEMA, VECTOR } from './query-text.js';
 
 const RUNS = byMode(1500, 200_000);

@@ -4,7 +4,7 @@ import { Redis } from 'ioredis';
 import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
 import { murmur2 } from '../../../../../server/types/count-min/murmur2.js';
 import { byMode, SEED } from '../../../../run-mode.js';
-import { Prng } from '../../../../simulation/prng.js';
+import { Prng } from '../../../../simulation/world/prng.js';
 import { LiveServer } from '../../commands/live-server.js';
 
 const test = anyTest as TestFn<{ servers: LiveServer[]; clients: Redis[] }>;

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { Redis } from 'ioredis';
 import { TextParser } from '../../../../../server/types/json/text-parser.js';
 import { byMode } from '../../../../run-mode.js';
-import { stubMethod } from '../../../../simulation/stub-method.js';
+import { stubMethod } from '../../../../simulation/fixtures/stub-method.js';
 import { LiveServer } from '../../commands/live-server.js';
 import { cartwheel, startFixture } from '../../migration/import-export/fixture.js';
 

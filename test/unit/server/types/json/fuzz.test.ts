@@ -17,7 +17,7 @@ import { Patterns } from '../../../../../server/types/json/pattern.js';
 import { parseJson, printJson } from '../../../../../server/types/json/text.js';
 import { arrayOf, isContainer, type Json } from '../../../../../server/types/json/value.js';
 import { byMode } from '../../../../run-mode.js';
-import { stubMethod } from '../../../../simulation/stub-method.js';
+import { stubMethod } from '../../../../simulation/fixtures/stub-method.js';
 import { dumped, restored } from '../../datatypes/rdb/words.js';
 
 const RUNS = { numRuns: byMode(1_500, 10_000) };
