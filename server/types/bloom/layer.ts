@@ -78,7 +78,7 @@ export function layersRefusal(layers: readonly Shape[]): string | undefined {
   if (layers.length > LAYERS_MAX) return `more than ${LAYERS_MAX} layers`;
   if (sumOf(layers, ({ hashes }) => hashes) > ITEM_HASHES_MAX) return `more than ${ITEM_HASHES_MAX} hash functions`;
   if (selectedBytes(layers, 1) <= SELECTED_BYTES_MAX) return undefined;
-  return `so many layers that one item selects more than ${SELECTED_BYTES_MAX} bytes`;
+  return `layers in which one item selects more than ${SELECTED_BYTES_MAX} bytes`;
 }
 
 function isBetween(value: number, min: number, max: number): boolean {
