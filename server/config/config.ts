@@ -3,6 +3,7 @@ import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js
 import { SILENT_MAX_MS } from '../../cluster/wire/limits.js';
 import { ConfigError } from './config-lines.js';
 import { parseKeyspaces } from './keyspace-line.js';
+import { PORT_MAX } from './option-types.js';
 import type { OptionRow, OptionValues } from './options.js';
 import { OPTION_ROWS, propertyOf } from './options.js';
 import type { ForeignValues } from './redis-options.js';
@@ -29,7 +30,6 @@ export interface Config extends OptionValues {
 
 export const SECRET_LENGTH_MIN = 16;
 const EARLIER_VALUE_MAX_LEN = 1024 * 1024;
-const PORT_MAX = 65535;
 /** Maps each wildcard `bind` value to the address to listen on. */
 export const WILDCARDS: ReadonlyMap<string, string> = new Map([
   ['0.0.0.0', '0.0.0.0'],

@@ -1,8 +1,9 @@
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import { ConfigError, splitWords } from './config-lines.js';
+import { KEYSPACE_SETTINGS, KEYSPACE_SYNTAX } from './option-groups/replication.js';
 import type { OptionType } from './option-types.js';
 import type { OptionRow, OptionValues } from './options.js';
-import { KEYSPACE_SETTINGS, KEYSPACE_SYNTAX, OPTION_ROWS } from './options.js';
+import { OPTION_ROWS } from './options.js';
 import { decodeUtf8 } from './text-lines.js';
 
 type Setting = (typeof KEYSPACE_SETTINGS)[number];

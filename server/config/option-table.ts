@@ -1,6 +1,6 @@
 import { ALL_OPTIONS } from './config.js';
 import { printSize } from './option-types.js';
-import type { OptionRow } from './options.js';
+import { OPTION_GROUPS, type OptionRow } from './options.js';
 
 function formatDefault(row: OptionRow): string {
   if (row.defaultDoc !== undefined) return row.defaultDoc;
@@ -11,30 +11,16 @@ function formatDefault(row: OptionRow): string {
   return printed === '' ? '""' : printed;
 }
 
-/** Section headings, keyed by the first option of each section. */
-const HEADINGS: Readonly<Partial<Record<string, string>>> = {
-  port: 'Addresses and ports',
-  'tls-port': 'TLS',
-  dir: 'Data directory and log',
-  peers: 'The cluster',
-  n: 'Replicas, quorums and keyspaces',
-  'site-name': 'Sites',
-  databases: 'Data',
-  maxclients: 'Client connections',
-  'protocol-version-max': 'Between nodes',
-  requirepass: 'Users',
-  'notify-keyspace-events': 'Events, monitoring and scripts',
-};
-
 /** All options as Markdown tables: name, default, bounds, whether `CONFIG SET` changes it, and what it does. */
 export function optionTable(): string {
-  const lines = ALL_OPTIONS.flatMap((row) => {
-    const heading = HEADINGS[row.name];
-    const change = row.mutable === true ? 'yes' : '';
-    const line = `| \`${row.name}\` | ${formatDefault(row)} | ${row.type.bounds} | ${change} | ${row.doc} |`;
-    return heading === undefined ? [line] : [...tableHeader(heading), line];
-  });
+  const groups: Readonly<Record<string, readonly OptionRow[]>> = OPTION_GROUPS;
+  const lines = Object.entries(groups).flatMap(([heading, rows]) => [...tableHeader(heading), ...rows.map(tableRow)]);
   return [...lines, ''].join('\n');
+}
+
+function tableRow(row: OptionRow): string {
+  const change = row.mutable === true ? 'yes' : '';
+  return `| \`${row.name}\` | ${formatDefault(row)} | ${row.type.bounds} | ${change} | ${row.doc} |`;
 }
 
 function tableHeader(heading: string): readonly string[] {

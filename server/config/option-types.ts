@@ -26,6 +26,10 @@ export interface OptionType<T> {
   print(value: T): string;
 }
 
+export const PORT_MAX = 65535;
+export const MB = 1024 ** 2;
+export const GB = 1024 ** 3;
+
 const PATH_CHARS_MAX = 4096;
 const INTEGER = /^-?\d{1,15}$/;
 

@@ -6,7 +6,7 @@ import type { PeerAddress, Transport } from '../../cluster/ports/transport.js';
 import type { SiteOptions } from '../../cluster/sites/site-node.js';
 import { spaceOf } from '../../cluster/storage/disk/node-free-space.js';
 import { type Config, WILDCARDS } from '../config/config.js';
-import { parseLinkAddress } from '../config/link-options.js';
+import { parseLinkAddress } from '../config/option-groups/sites.js';
 import type { Settings } from '../config/settings.js';
 import { linkSecrets } from './secret-file.js';
 

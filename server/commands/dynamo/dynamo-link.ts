@@ -1,6 +1,6 @@
 /** `DYNAMO LINK` manages the links between sites, and `DYNAMO WAITSITES` waits for them. */
 import type { Sites } from '../../../cluster/sites/sites.js';
-import { parseLinkAddress } from '../../config/link-options.js';
+import { parseLinkAddress } from '../../config/option-groups/sites.js';
 import type { Block } from '../../net/connection/client-state.js';
 import type { ArgumentRow } from '../../protocol/catalog/described-command.js';
 import { integerOf, keyword, timeoutMsOf } from '../arguments/words.js';

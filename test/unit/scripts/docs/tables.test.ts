@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import test from 'ava';
 import { PAGES, replaceSection, withTables } from '../../../../scripts/docs/tables.js';
-import { KEYSPACE_SETTINGS } from '../../../../server/config/options.js';
+import { KEYSPACE_SETTINGS } from '../../../../server/config/option-groups/replication.js';
 
 for (const page of Object.keys(PAGES)) {
   test(`the tables in ${page} match the code (regenerate with npm run docs)`, (t) => {

@@ -1,12 +1,8 @@
 /** The options for links between sites, except those for TLS. */
-import { parseSeed } from '../../cluster/membership/parse-peer.js';
-import type { PeerAddress } from '../../cluster/ports/transport.js';
-import { row } from './option-row.js';
-import { file, host, integer, listOf, type OptionType, size, word } from './option-types.js';
-
-const PORT_MAX = 65535;
-const MB = 1024 ** 2;
-const GB = 1024 ** 3;
+import { parseSeed } from '../../../cluster/membership/parse-peer.js';
+import type { PeerAddress } from '../../../cluster/ports/transport.js';
+import { row } from '../option-row.js';
+import { file, GB, host, integer, listOf, MB, type OptionType, PORT_MAX, size, word } from '../option-types.js';
 
 /** Parses `host:port`. Returns undefined if it is invalid, or a wildcard address. */
 export function parseLinkAddress(text: string): PeerAddress | undefined {
@@ -24,7 +20,7 @@ const address: OptionType<string> = {
   print: String,
 };
 
-export const LINK_OPTION_ROWS = [
+export const SITE_OPTIONS = [
   row('site-name', word, '', 'Name of this cluster among linked [sites](sites.md). Must be the same on all nodes.', {
     defaultDoc: 'none',
   }),

@@ -1,7 +1,5 @@
-import { row } from './option-row.js';
-import { file, integer, listOf, oneOf, text, yesNo } from './option-types.js';
-
-const PORT_MAX = 65535;
+import { row } from '../option-row.js';
+import { file, integer, listOf, oneOf, PORT_MAX, text, yesNo } from '../option-types.js';
 
 const ciphers = text(4096, { form: /^[\w.:!+@=-]*$/, description: 'cipher names separated by colons' });
 const protocols = listOf('of TLSv1, TLSv1.1, TLSv1.2, TLSv1.3', 4, (item) =>
@@ -10,7 +8,7 @@ const protocols = listOf('of TLSv1, TLSv1.1, TLSv1.2, TLSv1.3', 4, (item) =>
 const none = { mutable: true, defaultDoc: 'none' } as const;
 
 /** TLS options, named as in Redis where Redis has an equivalent. */
-export const TLS_OPTION_ROWS = [
+export const TLS_OPTIONS = [
   row(
     'tls-port',
     integer(0, PORT_MAX),
