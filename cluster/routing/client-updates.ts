@@ -38,8 +38,8 @@ export class ClientUpdates {
 
   #sendUpdate<T>(address: Address, change: Update, state: T, done: ModifyDone<T>): void {
     this.order.hold(orderingKey(address));
-    new UpdateRequest(this.batcher, address, change, ({ failure, applied, previous, object }) => {
-      done(state, failure, applied, previous, object);
+    new UpdateRequest(this.batcher, address, change, ({ failure, applied, content, object }) => {
+      done(state, failure, applied, content?.bytes, object);
       this.order.release(orderingKey(address));
     }).start();
   }

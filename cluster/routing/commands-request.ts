@@ -13,7 +13,7 @@ import type { Address } from '../ring/address.js';
 import type { OperationUpdate } from '../updates/operation.js';
 import type { Peer } from '../wire/peer.js';
 import { commandChange, decodeReplies } from './command-list.js';
-import { fetchReplies, isPendingHandle, isReplyHandle } from './deferred-replies.js';
+import { commandsContent, fetchReplies, isPendingHandle } from './deferred-replies.js';
 import { bareReply, decodeReply, type ForwardedReply } from './forward-message.js';
 import { LeaderRequest, type Transport } from './leader-request.js';
 
@@ -88,14 +88,14 @@ export class CommandsRequest extends LeaderRequest {
     this.node.popGate.submit(job, this.address);
   }
 
-  protected ended({ failure, previous: encoded }: Pick<ForwardedReply, 'failure' | 'previous'>): void {
+  protected ended({ failure, content }: Pick<ForwardedReply, 'failure' | 'content'>): void {
     if (failure?.code === 'KeyBusy' && this.#tryResend(this.#commands)) return;
     if (failure?.code === 'IndexBuilding') this.#retryForIndex();
     else if (this.#commands.length > 1 && lacksMemory(failure)) this.#sendSingly(0);
-    else if (encoded === undefined) this.#reply(failure, this.#replies);
-    else if (this.repliedBy !== undefined && isReplyHandle(encoded)) void this.#fetch(encoded, this.repliedBy);
+    else if (content === undefined) this.#reply(failure, this.#replies);
+    else if (content.kind === 'handle' && this.repliedBy !== undefined) void this.#fetch(content.bytes, this.repliedBy);
     else {
-      const { counter, answers: replies } = decodeReplies(encoded);
+      const { counter, answers: replies } = decodeReplies(content.bytes);
       // This node's later writes must be newer than those of the commands.
       this.node.quorum.hybridClock.observe(counter);
       this.#reply(failure, replies);
@@ -107,7 +107,10 @@ export class CommandsRequest extends LeaderRequest {
     const isFullReply = isPendingHandle(handle);
     const bytes = await fetchReplies(handle, leader, this.node.quorum);
     const reply =
-      bytes && (isFullReply ? tryDecode(() => decodeReply(bytes)) : { failure: undefined, previous: bytes });
+      bytes &&
+      (isFullReply
+        ? tryDecode(() => decodeReply(bytes, commandsContent))
+        : { failure: undefined, content: commandsContent(bytes) });
     if (reply === undefined || (reply.failure && mayHaveWritten(reply.failure)))
       return this.recover(() => this.ended(reply ?? bareReply(REPLY_LOST)));
     this.closeTicket();

@@ -17,7 +17,7 @@ import { queryOrRelay } from '../quorum/eligibility/relay.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND } from '../wire/queries.js';
-import { encodeReply, type ForwardedReply } from './forward-message.js';
+import { bareReply, encodeReply, type ForwardedReply, type ReplyContent } from './forward-message.js';
 import { POLL_MS_MIN, REPLIES_KEPT_BYTES_MAX, REPLY_CHUNK_BYTES, REPLY_KEPT_MS, RESEND_MS } from './limits.js';
 
 const COUNTER_BYTES = 8;
@@ -45,7 +45,7 @@ export class DeferredReplies {
     const id = ++this.#lastId;
     this.#kept.set(id, NOT_YET);
     this.#bytes += NOT_YET.length;
-    respond({ failure: undefined, applied: false, previous: this.#handle(id, NO_COUNTER, 0), object: undefined });
+    respond({ ...bareReply(undefined), content: { kind: 'handle', bytes: this.#handle(id, NO_COUNTER, 0) } });
     return (reply) => {
       this.#drop(id);
       this.#keep(id, Buffer.from(encodeReply(reply)));
@@ -92,6 +92,11 @@ export class DeferredReplies {
 /** HOT PATH. Whether the bytes are a handle rather than the replies themselves. */
 export function isReplyHandle(replies: Buffer): boolean {
   return replies.length === HANDLE_BYTES && replies.readUInt32LE(COUNTER_BYTES) === HANDLE_TAG;
+}
+
+/** HOT PATH. The content of the reply to a list of commands. */
+export function commandsContent(bytes: Buffer): ReplyContent {
+  return { kind: isReplyHandle(bytes) ? 'handle' : 'replies', bytes };
 }
 
 /** Whether the bytes are the handle of a reply that is not ready yet. */

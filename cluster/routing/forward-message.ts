@@ -9,7 +9,7 @@
  *   put:      context | flags u8, expiry u64, value | accepted at u64   flags as in an object
  *   update:   the fields defined in `../updates/update.ts` | accepted at u64
  *   reply:    code u8 (0: success) | fields
- *   success:  effect u8 | optional previous value | optional object     effect 3: the origin must store the object
+ *   success:  effect u8 | optional content | optional object            effect 3: the origin must store the object
  *             or effect 4 | actor 8 | counter u64                       only in the receipt of a plain write: its dot
  *   flags in the kind of an update:
  *     RETRY    it may have run before
@@ -58,11 +58,28 @@ export interface Modification extends Accepted {
   readonly ticket?: Ticket | undefined;
 }
 
+/** Only the bytes are sent. Their kind follows from the request. */
+export type ReplyContent =
+  /** For an update: the key's previous value, or the result that the update computes. */
+  | { readonly kind: 'value'; readonly bytes: Buffer }
+  /** For a list of commands: their replies, as `command-list.ts` encodes them. */
+  | { readonly kind: 'replies'; readonly bytes: Buffer }
+  /** For a list of commands whose replies are large or slow: where to fetch them (`deferred-replies.ts`). */
+  | { readonly kind: 'handle'; readonly bytes: Buffer };
+
+/** The content of an update's reply. */
+export function valueContent(bytes: Buffer | undefined): ReplyContent | undefined {
+  return bytes && { kind: 'value', bytes };
+}
+
+/** Interprets the bytes of a reply's content. */
+export type ContentReader = (bytes: Buffer) => ReplyContent | undefined;
+
 /** The result of a forwarded request. `object` is set if the request succeeded and the key has a stored object. */
 export interface ForwardedReply {
   readonly failure: Failure | undefined;
   readonly applied: boolean;
-  readonly previous: Buffer | undefined;
+  readonly content: ReplyContent | undefined;
   readonly object: ObjectBytes | undefined;
   /** For an update: the leader has already replicated it, so the origin need not. */
   readonly isWritten?: boolean;
@@ -74,7 +91,7 @@ export interface ForwardedReply {
 
 /** Builds a reply that carries only success or failure. */
 export function bareReply(failure: Failure | undefined): ForwardedReply {
-  return { failure, applied: false, previous: undefined, object: undefined };
+  return { failure, applied: false, content: undefined, object: undefined };
 }
 
 const NO_BYTES = Buffer.alloc(0);
@@ -102,7 +119,7 @@ const WIRE_FAILURE = oneOf('code', {
   Refused: [6, { reason: UTF8 }],
   NotApplicable: [7, { reason: UTF8 }],
   Unavailable: [8, { reason: UTF8 }],
-  // Sent only with `write-zones`, which needs version 1.0.0 on all nodes.
+  // Sent only with `write-zones`.
   WriteZonesNotMet: [9, { answered: U16, needed: U16, attempted: FLAG }],
 });
 
@@ -243,7 +260,7 @@ export function encodeReply(reply: ForwardedReply, memory?: Buffer): Buffer {
 
 export function writeReply(
   writer: FieldWriter,
-  { failure, applied, isWritten, awaitsOrigin, previous, object }: ForwardedReply,
+  { failure, applied, isWritten, awaitsOrigin, content, object }: ForwardedReply,
 ): void {
   const written = isWritten === true ? APPLIED_AND_WRITTEN : 1;
   const effect = awaitsOrigin === true ? AWAITS_ORIGIN : applied ? written : 0;
@@ -252,7 +269,7 @@ export function writeReply(
     writer
       .u8(0)
       .u8(effect)
-      .optionalBytes(previous)
+      .optionalBytes(content?.bytes)
       .optionalBytes(object && withoutTrailer(object));
 }
 
@@ -262,15 +279,16 @@ export function writeDotReply(writer: FieldWriter, dot: Dot): void {
 }
 
 /** The result references `body` without copying. Throws `MalformedFields`. */
-export function decodeReply(body: Buffer): ForwardedReply {
+export function decodeReply(body: Buffer, contentOf: ContentReader = valueContent): ForwardedReply {
   if (body[0] !== 0) return bareReply(decode(FAILURE, body));
   const reader = new FieldReader(body, 1);
   const effect = reader.u8();
   if (effect === STORED_AT_LEADER) return { ...bareReply(undefined), dot: readDot(reader) };
-  const previous = reader.optionalBytes();
+  const bytes = reader.optionalBytes();
+  const content = bytes && contentOf(bytes);
   const object = checked(reader.optionalBytes());
   reader.end();
-  if (effect === AWAITS_ORIGIN) return { failure: undefined, applied: true, previous, object, awaitsOrigin: true };
-  if (effect === APPLIED_AND_WRITTEN) return { failure: undefined, applied: true, previous, object, isWritten: true };
-  return { failure: undefined, applied: effect !== 0, previous, object };
+  if (effect === AWAITS_ORIGIN) return { failure: undefined, applied: true, content, object, awaitsOrigin: true };
+  if (effect === APPLIED_AND_WRITTEN) return { failure: undefined, applied: true, content, object, isWritten: true };
+  return { failure: undefined, applied: effect !== 0, content, object };
 }

@@ -58,7 +58,7 @@ export function putAsLeader(
   replicate(quorum, [row], { notAfterUs, reusesMemory: true, lastReplica, versioned }, (failure, [object]) => {
     if (failure !== undefined) return respond(bareReply(failure));
     const awaitsOrigin = lastReplica !== undefined;
-    respond({ failure, applied: true, previous: undefined, object: isSmall ? object : undefined, awaitsOrigin });
+    respond({ failure, applied: true, content: undefined, object: isSmall ? object : undefined, awaitsOrigin });
   });
 }
 

@@ -37,7 +37,7 @@ import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { Peer } from '../wire/peer.js';
 import type { CallError } from '../wire/peer-calls.js';
 import { isCommand } from './command-list.js';
-import { isReplyHandle } from './deferred-replies.js';
+import { commandsContent } from './deferred-replies.js';
 import type { RoutingDependencies } from './dependencies.js';
 import { bareReply, changeBytes, type ForwardedReply, type Modification } from './forward-message.js';
 import { completePut } from './leader-put.js';
@@ -150,8 +150,9 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
   forwardReplied(peer: Peer, body: Buffer): void {
     const { quorum } = this.node;
     // Command replies are used only during this call, so large ones need not be copied.
-    const isKept = body.length <= quorum.thresholds.replyObjectBytesMax || !isCommand(this.change);
-    const reply = this.readReply(peer, isKept ? copyOf(body) : body);
+    const hasCommands = isCommand(this.change);
+    const isKept = body.length <= quorum.thresholds.replyObjectBytesMax || !hasCommands;
+    const reply = this.readReply(peer, isKept ? copyOf(body) : body, hasCommands ? commandsContent : undefined);
     this.repliedBy = peer;
     const { object } = reply;
     const isUsable = object !== undefined && !rejectsCounter(quorum, highestCounter(object), 'a forwarded change');
@@ -167,7 +168,7 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     if (reply.failure !== undefined && mayHaveWritten(reply.failure)) this.recover(() => this.answered(reply, false));
     else {
       // Keep the ticket open if the reply must be fetched separately, because it can still be lost.
-      if (reply.previous === undefined || !isCommand(this.change) || !isReplyHandle(reply.previous)) this.closeTicket();
+      if (reply.content?.kind !== 'handle') this.closeTicket();
       this.answered(reply, false);
     }
   }

@@ -11,7 +11,7 @@ import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { Peer, QueryHandler } from '../wire/peer.js';
 import type { CallError } from '../wire/peer-calls.js';
 import type { RoutingDependencies } from './dependencies.js';
-import { bareReply, decodeReply, type ForwardedReply } from './forward-message.js';
+import { bareReply, type ContentReader, decodeReply, type ForwardedReply } from './forward-message.js';
 import { LEADER_CHECK_MS, RUNS_MAX } from './limits.js';
 
 export abstract class RoutedRequest implements QueryHandler {
@@ -68,10 +68,10 @@ export abstract class RoutedRequest implements QueryHandler {
   }
 
   /** The result references `body` without copying. A malformed reply leaves the outcome unknown. */
-  protected readReply(peer: Peer, body: Buffer): ForwardedReply {
+  protected readReply(peer: Peer, body: Buffer, contentOf?: ContentReader): ForwardedReply {
     const { hybridClock, world } = this.node.quorum;
     try {
-      const reply = decodeReply(body);
+      const reply = decodeReply(body, contentOf);
       // Later requests must get higher counters than this one.
       if (reply.object !== undefined) hybridClock.observe(highestCounter(reply.object));
       return reply;

@@ -32,7 +32,7 @@ export function serveReads(node: Omit<InboundDependencies, 'valueBytesMax'>): Qu
     const done: ReadDone<number> = (index, failure, object) => {
       if (object !== undefined && writer.length + objectLength(object) > READS_RESPONSE_BYTES_MAX)
         end(index, 'ask alone');
-      else end(index, { failure, applied: failure === undefined, previous: undefined, object });
+      else end(index, { failure, applied: failure === undefined, content: undefined, object });
     };
     for (const address of addresses) replica.prefetcher.expectRow(address);
     replica.prefetcher.fetchToRead();

@@ -6,7 +6,6 @@
 import type { FieldWriter } from '../bytes/byte-fields.js';
 import { mayHaveRows } from '../collections/key-state.js';
 import { type CommandsJob, UpdateJob } from '../executor/jobs.js';
-import type { ModifyDone } from '../executor/keys.js';
 import { KEY_BUSY, NOT_LEADER } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import { roleAt } from '../placement/placement.js';
@@ -24,9 +23,16 @@ import { isPlainSet, needsPrevious, type Update } from '../updates/update.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { NEVER_US } from '../wire/forward-stamp.js';
 import { commandsOf, encodeReplies } from './command-list.js';
-import { TOO_MANY_LARGE_REPLIES } from './deferred-replies.js';
+import { commandsContent, TOO_MANY_LARGE_REPLIES } from './deferred-replies.js';
 import type { RoutingDependencies } from './dependencies.js';
-import { bareReply, type ForwardedReply, type GetOrPut, type Modification, writeReply } from './forward-message.js';
+import {
+  bareReply,
+  type ForwardedReply,
+  type GetOrPut,
+  type Modification,
+  valueContent,
+  writeReply,
+} from './forward-message.js';
 import { putAsLeader } from './leader-put.js';
 import { readUnderLease } from './leased-read.js';
 import { REPLY_BUFFER_BYTES } from './limits.js';
@@ -50,7 +56,7 @@ export function coordinate(
   const { quorum, table } = node;
   const { address } = request;
   const done = (_state: undefined, failure: Failure | undefined, object: ObjectBytes | undefined): void => {
-    respond({ failure, applied: failure === undefined, previous: undefined, object });
+    respond({ failure, applied: failure === undefined, content: undefined, object });
   };
   if (request.kind === 'get') {
     const keyspace = quorum.keyspaces.ofRow(address);
@@ -127,23 +133,13 @@ class TrackedJob implements TrackedRequest {
   writeReply(to: FieldWriter): void {
     const { job, node } = this;
     if (job instanceof UpdateJob)
-      job.report(to, (_to, failure, applied, previous, object) =>
-        writeReceipt(
-          to,
-          failure,
-          applied,
-          needsPrevious(job.change) ? previous : undefined,
-          objectToReturn(node, job.change, object),
-        ),
-      );
+      job.report(to, (_to, failure, applied, previous, object) => {
+        const content = needsPrevious(job.change) ? valueContent(previous) : undefined;
+        writeReceipt(to, { failure, applied, content, object: objectToReturn(node, job.change, object) });
+      });
     else if (job.replies.reduce((sum, { length }) => sum + length, 0) <= RECEIPT_REPLY_BYTES_MAX) {
-      writeReceipt(
-        to,
-        undefined,
-        false,
-        encodeReplies(node.quorum.hybridClock.last, job.replies, REPLY_BUFFER),
-        undefined,
-      );
+      const bytes = encodeReplies(node.quorum.hybridClock.last, job.replies, REPLY_BUFFER);
+      writeReceipt(to, { failure: undefined, applied: false, content: { kind: 'replies', bytes }, object: undefined });
     }
   }
 
@@ -152,10 +148,10 @@ class TrackedJob implements TrackedRequest {
   }
 }
 
-const writeReceipt: ModifyDone<FieldWriter> = (to, failure, applied, previous, object) => {
-  if ((previous?.length ?? 0) + (object?.length ?? 0) <= RECEIPT_REPLY_BYTES_MAX)
-    writeReply(to, { failure, applied, previous, object });
-};
+function writeReceipt(to: FieldWriter, reply: ForwardedReply): void {
+  if ((reply.content?.bytes.length ?? 0) + (reply.object?.length ?? 0) <= RECEIPT_REPLY_BYTES_MAX)
+    writeReply(to, reply);
+}
 
 /** A large object is returned only if the client's context token is computed from it. */
 function objectToReturn(
@@ -183,7 +179,7 @@ function updateJob(
     reply({
       failure,
       applied,
-      previous: needsPrevious(change) ? previous : undefined,
+      content: needsPrevious(change) ? valueContent(previous) : undefined,
       object: isWhole ? object : short,
       isWritten: true,
     });
@@ -210,14 +206,14 @@ function commandsJob(
     // A request can no longer be declined once its origin waits for a slow reply.
     if (failure !== undefined)
       return reply(bareReply(failure?.code === 'NotLeader' && reply !== respond ? KEY_BUSY : failure));
-    const previous = deferredReplies.inlineOrHandle(encodeReplies(quorum.hybridClock.last, replies, REPLY_BUFFER));
-    if (previous === undefined) return reply(bareReply({ code: 'OutcomeUnknown', reason: TOO_MANY_LARGE_REPLIES }));
+    const bytes = deferredReplies.inlineOrHandle(encodeReplies(quorum.hybridClock.last, replies, REPLY_BUFFER));
+    if (bytes === undefined) return reply(bareReply({ code: 'OutcomeUnknown', reason: TOO_MANY_LARGE_REPLIES }));
     const { patchSavesBytesMin, replyObjectBytesMax } = quorum.thresholds;
     const isShort =
       object !== undefined &&
       object.length <= Math.min(replyObjectBytesMax, patchSavesBytesMin) &&
       !mayHaveRows(object);
-    reply({ failure, applied: false, previous, object: isShort ? object : undefined });
+    reply({ failure, applied: false, content: commandsContent(bytes), object: isShort ? object : undefined });
   });
   job.onSlow = () => {
     reply = deferredReplies.defer(respond);

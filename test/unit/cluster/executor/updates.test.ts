@@ -187,7 +187,7 @@ test('an update that cannot reload its key unlocks it and is forwarded to the ne
     [1, 0],
   );
   t.true(scripted.core.routing.table.isFree(addressAt(partitionOfSlot(SLOT_OF_OWN), 0, 'k').name));
-  const done = { failure: undefined, applied: true, previous: undefined, object: undefined };
+  const done = { failure: undefined, applied: true, content: undefined, object: undefined };
   scripted.peer(0).forwards[0]?.reply(encodeReply(done));
   await scripted.advance(0);
   t.like(client.last(), { applied: true, failure: undefined });

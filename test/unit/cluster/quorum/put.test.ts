@@ -329,7 +329,7 @@ test('puts of a locally unreadable key are forwarded in order', async (t) => {
     address: { key: 'k' },
     context: undefined,
   });
-  const reply = { applied: true, previous: undefined, object: undefined };
+  const reply = { applied: true, content: undefined, object: undefined };
   first?.reply(encodeReply({ ...reply, failure: undefined }));
   t.like(client.last(), { name: 'put k one', failure: undefined });
   await scripted.advance(20);

@@ -14,15 +14,15 @@ const READ: LargeRead = { isContinuation: false, isShared: false };
 const UNKNOWN: Failure = { code: 'OutcomeUnknown', reason: 'it went away' };
 
 function replyWith(...replies: readonly string[]): Buffer {
-  const previous = encodeReplies(
+  const bytes = encodeReplies(
     1,
     replies.map((reply) => Buffer.from(reply)),
   );
-  return encodeReply({ failure: undefined, applied: false, previous, object: undefined });
+  return encodeReply({ failure: undefined, applied: false, content: { kind: 'replies', bytes }, object: undefined });
 }
 
 function failing(failure: Failure): Buffer {
-  return encodeReply({ failure, applied: false, previous: undefined, object: undefined });
+  return encodeReply({ failure, applied: false, content: undefined, object: undefined });
 }
 
 /**

@@ -30,12 +30,12 @@ async function open() {
       return `${request.address.key}: ${request.kind === 'modify' ? commandsOf(request.change)?.join(' ') : ''}`;
     });
   const answer = (requestIndex: number, ...answers: readonly string[]): void => {
-    const previous = encodeReplies(
+    const bytes = encodeReplies(
       1,
       answers.map((each) => Buffer.from(each)),
     );
     leader.forwards[requestIndex].reply(
-      encodeReply({ failure: undefined, applied: false, previous, object: undefined }),
+      encodeReply({ failure: undefined, applied: false, content: { kind: 'replies', bytes }, object: undefined }),
     );
   };
   return { leader, received, send, requests, answer, endTick: () => scripted.advance(0) };

@@ -115,11 +115,13 @@ const anyFailure: fc.Arbitrary<Failure> = fc.oneof(
   }),
 );
 const anyReply: fc.Arbitrary<ForwardedReply> = fc.oneof(
-  anyFailure.map((failure) => ({ failure, applied: false, previous: undefined, object: undefined })),
+  anyFailure.map((failure) => ({ failure, applied: false, content: undefined, object: undefined })),
   fc.record({
     failure: fc.constant(undefined),
     applied: fc.boolean(),
-    previous: fc.option(anyValue, { nil: undefined }),
+    content: fc.option(fc.record({ kind: fc.constant('value' as const), bytes: anyValue }, { noNullPrototype: true }), {
+      nil: undefined,
+    }),
     object: fc.option(
       anyWellFormed.map((object) => encodeObject(object)),
       { nil: undefined },
@@ -161,7 +163,7 @@ const withNote = (object: VersionedObject): Buffer => Buffer.concat([encodeObjec
 test('bytes after an object, such as a record trailer, are not sent', (t) => {
   fc.assert(
     fc.property(anyWellFormed, (object) => {
-      const reply = { failure: undefined, applied: true, previous: undefined, object: withNote(object) };
+      const reply = { failure: undefined, applied: true, content: undefined, object: withNote(object) };
       t.deepEqual(decodeReply(encodeReply(reply)).object, encodeObject(object));
     }),
   );
@@ -234,7 +236,7 @@ test('a corrupt reply is malformed or decodes to a valid reply', (t) => {
 test('decoding random bytes throws only MalformedFields', (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
-      for (const decode of [decodeRequest, decodeReply]) {
+      for (const decode of [decodeRequest, (body: Buffer) => decodeReply(body)]) {
         try {
           decode(Buffer.from(bytes), PARTITIONS);
         } catch (error) {

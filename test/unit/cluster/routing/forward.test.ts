@@ -20,7 +20,7 @@ import {
 import { PARTITIONS } from '../storage/replica/opened-replica.js';
 
 const DELETE: Update = { kind: 'delete', context: undefined };
-const NOTHING = { failure: undefined, applied: false, previous: undefined, object: undefined };
+const NOTHING = { failure: undefined, applied: false, content: undefined, object: undefined };
 const OBJECT = objectWith({ actor: actorNamed('a'), counter: 5, value: 'x' });
 
 function orders(scripted: ScriptedNode): string[][] {

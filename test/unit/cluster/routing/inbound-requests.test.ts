@@ -306,7 +306,7 @@ test('a forwarded request is coordinated locally and answered on completion', as
   );
   await scripted.advance(0);
   await scripted.answerRecords();
-  t.like(replyOf(replies, 2), { id: 3, failure: undefined, applied: true, previous: undefined });
+  t.like(replyOf(replies, 2), { id: 3, failure: undefined, applied: true, content: undefined });
   t.is(scripted.node.counters.forwarded_here, 3);
 });
 
@@ -447,7 +447,7 @@ function increments(...keys: readonly string[]): Buffer {
 }
 
 function sumsIn({ forwards }: Replies): string[] {
-  return forwards.map(([id, body]) => `${id}: ${decodeReply(body).previous}`);
+  return forwards.map(([id, body]) => `${id}: ${decodeReply(body).content?.bytes}`);
 }
 
 test('the requests of a frame are answered separately, and none waits for the lock of another key', async (t) => {

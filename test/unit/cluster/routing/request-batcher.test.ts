@@ -54,7 +54,12 @@ function requestsTo({ forwards }: FakePeer): string[] {
 }
 
 function replyWith(object: ObjectBytes): Buffer {
-  return encodeReply({ failure: undefined, applied: true, previous: Buffer.from(visibleValue(object) ?? ''), object });
+  return encodeReply({
+    failure: undefined,
+    applied: true,
+    content: { kind: 'value' as const, bytes: Buffer.from(visibleValue(object) ?? '') },
+    object,
+  });
 }
 
 test('updates from all clients to one leader share a frame and are answered separately', async (t) => {

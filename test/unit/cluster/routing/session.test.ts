@@ -31,7 +31,7 @@ const SET: Update = {
 const FOREIGN = objectWith({ actor: actorNamed('a'), counter: 5, value: 'foreign' });
 
 function replyWith(over: Partial<ForwardedReply> = {}): Buffer {
-  return encodeReply({ failure: undefined, applied: true, previous: undefined, object: undefined, ...over });
+  return encodeReply({ failure: undefined, applied: true, content: undefined, object: undefined, ...over });
 }
 
 function wanted(...keys: readonly string[]): WantedKey[] {
@@ -195,7 +195,7 @@ test('a forwarded operation blocks only later operations of the same client and 
   await scripted.advance(0);
   t.deepEqual(client.last().values, ['foreign']);
   t.deepEqual(kinds().slice(3), ['modify k']);
-  forwards[3]?.reply(replyWith({ applied: true, previous: Buffer.from('foreign') }));
+  forwards[3]?.reply(replyWith({ applied: true, content: { kind: 'value' as const, bytes: Buffer.from('foreign') } }));
   t.like(client.last(), { applied: true, previous: 'foreign' });
   t.deepEqual(kinds().slice(4), ['put k']);
   forwards[4]?.reply(replyWith());
@@ -231,7 +231,7 @@ test('queued increments of a key are sent as one sum, and each gets its own resu
   for (const [index, [expected, reply]] of answers.entries()) {
     await scripted.advance(0);
     t.deepEqual(sent().slice(index), [expected]);
-    forwards[index]?.reply(replyWith({ previous: Buffer.from(reply) }));
+    forwards[index]?.reply(replyWith({ content: { kind: 'value' as const, bytes: Buffer.from(reply) } }));
   }
   t.deepEqual(
     client.outcomes.map(({ name, previous }) => [name, previous]),
@@ -257,7 +257,7 @@ test('increments of different keys with similar address names are neither summed
   await scripted.advance(0);
   t.like(decodeRequest(forwards[1].body, PARTITIONS), { address: { db: 0 }, change: { by: { units: 3n } } });
   for (const sent of forwards) {
-    sent.reply(replyWith({ previous: Buffer.from('9') }));
+    sent.reply(replyWith({ content: { kind: 'value' as const, bytes: Buffer.from('9') } }));
     await scripted.advance(0);
   }
   t.is(client.outcomes.length, 4);

@@ -16,7 +16,7 @@ import {
 import { PARTITIONS } from '../storage/replica/opened-replica.js';
 
 const DELETE: Update = { kind: 'delete', context: undefined };
-const NOTHING = { failure: undefined, applied: false, previous: undefined, object: undefined };
+const NOTHING = { failure: undefined, applied: false, content: undefined, object: undefined };
 const WITHIN_MS = 500;
 const TRIP_MS = 3;
 const CLOCK_SKEW_MS = 20;

@@ -50,7 +50,12 @@ test('a forwarded update returns the reply of the leader', async (t) => {
     change: APPEND,
     isRetry: false,
   });
-  const answer = { failure: undefined, applied: true, previous: Buffer.from('9'), object: undefined };
+  const answer = {
+    failure: undefined,
+    applied: true,
+    content: { kind: 'value' as const, bytes: Buffer.from('9') },
+    object: undefined,
+  };
   sent?.reply(encodeReply(answer));
   t.like(client.last(), { failure: undefined, applied: true, previous: '9' });
 });
@@ -93,7 +98,7 @@ test('APPEND is resent to its leader as a first attempt after a failed read quor
   const client = scripted.openClient(SLOT_OF_OTHERS);
   client.modify('k', APPEND);
   await scripted.advance(0);
-  const nothing = { applied: false, previous: undefined, object: undefined };
+  const nothing = { applied: false, content: undefined, object: undefined };
   const failure = { code: 'ReadQuorumNotMet', answered: 1, needed: 2 } as const;
   scripted.peer(2).forwards[0]?.reply(encodeReply({ ...nothing, failure }));
   await scripted.advance(RETRY_MS);
