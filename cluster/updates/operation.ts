@@ -1,7 +1,6 @@
 /**
  * HOT PATH. An operation is an update that computes a new value and a response from the current value, such as `APPEND`
- * or `SETBIT`. It is sent as its code in `operations.ts` plus encoded arguments, and runs on the key's coordinator
- * after a read of R replicas.
+ * or `SETBIT`. It is sent as its code in `operations.ts` plus encoded arguments, and runs as a job at the key's leader.
  */
 import { FieldReader, type FieldWriter } from '../bytes/byte-fields.js';
 import {

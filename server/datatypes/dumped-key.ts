@@ -51,9 +51,8 @@ export function decodeLosses(bits: number): Loss[] {
   return LOSSES.filter((_loss, index) => (bits >> index) & 1);
 }
 
-/** Decodes a `%` response without copying the payload. Returns undefined for any other response. */
-export function decodeVersioned(response: Buffer): VersionedKey | undefined {
-  if (response[0] !== VERSIONED) return undefined;
+/** Decodes a `%` response without copying the payload. */
+export function decodeVersioned(response: Buffer): VersionedKey {
   return { payload: response.subarray(2), losses: decodeLosses(response[1]) };
 }
 

@@ -6,7 +6,7 @@
  *   request:  … | 1
  *   response: reply | facts u8    HAS_FACTS distinguishes this byte from the newline that ends a reply
  *
- *   request:  … | 2               also asks which hash fields were written. Release 0.3.0 treats it as 1
+ *   request:  … | 2               also asks which hash fields were written
  *   response: reply | (length u32 | field) … | length of the reply u32 | 0 | facts u8
  * ```
  */

@@ -1,5 +1,5 @@
 /**
- * Leader eligibility messages: the body of `QUERY_KIND.leads`, and its responses. Little-endian; append-only.
+ * Leader eligibility messages: the body of `QUERY_KIND.leaders`, and its responses. Little-endian; append-only.
  *
  * ```
  *   note      u8 1 | last u8 | members 16 | count u32 | count × (node 20, epoch u64, revoked epoch u64, caught-up epoch u64)

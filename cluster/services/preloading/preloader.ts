@@ -90,7 +90,7 @@ export class Preloader implements Preloading {
   #store: Store | undefined;
   /** The collection headers in the persisted preload list, by address name. */
   #listed = new Map<string, Buffer>();
-  /** Large collections that this node was leader of at the last `recordLarge`. */
+  /** Large collections that this node was leader of at the last `note`. */
   #ledLarge: Address[] = [];
   /** Cancels the wait for a collection's rows to be counted. Called at shutdown. */
   #abandonCount: (() => void) | undefined;

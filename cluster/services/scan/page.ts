@@ -15,7 +15,7 @@
  * the node needs more time and the query must be retried.
  *
  * A search for siblings sets the top bit of `rows per partition`. Each key is then followed by its version, encoded
- * like a key. Nodes before 1.0.0 treat that query as malformed.
+ * like a key.
  *
  * Since version 17, a filter may follow the query: `pattern | 0 u8` or `pattern | 1 u8 | type`, both encoded like a key.
  * A page then omits the keys that do not pass, and ends with the number of keys examined, as a u32.

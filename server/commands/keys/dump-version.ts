@@ -9,11 +9,10 @@ import { versionedValue } from '../../datatypes/rdb/stored-value.js';
 import { uncheckedString } from '../../datatypes/rdb/value-payload.js';
 import type { Call } from '../command.js';
 import { fail } from '../command-error.js';
-import { inspect, readComplete, readElements, readMerged } from '../key-access.js';
+import { inspect, readElements, readMerged } from '../key-access.js';
 import { expiryOf, type MergedKey, visibleValueOf } from '../merged-key.js';
 import type { Steps } from '../program.js';
 import type { Reply } from '../reply.js';
-import type { Server } from '../server.js';
 import { keepsSiblings } from '../visible-sibling.js';
 
 const START = '0';
@@ -29,7 +28,7 @@ const INTERRUPTED = 'ERR the dump was interrupted: start again with cursor 0';
  */
 export function* dumpVersion(call: Call, keys: Keys, address: Address, version: number): Steps<Reply[] | undefined> {
   const { server } = call;
-  const dumped = yield* readVersioned(server, keys, address, version, yield* readMerged(server, keys, address));
+  const dumped = yield* readVersioned(keys, address, version, yield* readMerged(server, keys, address));
   server.statistics.countLookup(dumped !== undefined);
   return replyOf(call, address, dumped);
 }
@@ -57,9 +56,7 @@ export function* dumpPiece(
   const piece = hasPieces ? decodePiece(yield* inspect(keys, address, words, false)) : undefined;
   if (piece === undefined && cursor !== START) fail(INTERRUPTED);
   if (piece === 'missing') return replyOf(call, address, undefined);
-  const dumped = piece
-    ? { key, ...piece }
-    : (longString(key) ?? (yield* readVersioned(server, keys, address, version, key)));
+  const dumped = piece ? { key, ...piece } : (longString(key) ?? (yield* readVersioned(keys, address, version, key)));
   const reply = replyOf(call, address, dumped);
   return reply && [...reply, piece?.isLast === false ? `${piece.id}-${Number(number) + 1}` : START];
 }
@@ -83,20 +80,14 @@ function longString(key: MergedKey): VersionedKey | undefined {
 }
 
 function* readVersioned(
-  server: Server,
   keys: Keys,
   address: Address,
   version: number,
-  header: MergedKey,
+  key: MergedKey,
 ): Steps<VersionedKey | undefined> {
-  let key = header;
   if (key.isLarge) {
     const response = yield* readElements(keys, address, `dump-${version}`);
-    if (response === undefined) return undefined;
-    const large = decodeVersioned(response);
-    if (large !== undefined) return { key, ...large };
-    // A leader running release 0.3.0 supports only the Redis 7.0 format, so read the full value instead.
-    key = yield* readComplete(server, keys, address);
+    return response && { key, ...decodeVersioned(response) };
   }
   const stored = visibleValueOf(key);
   return stored && { key, ...versionedValue(stored, version, keys.nowMs()) };

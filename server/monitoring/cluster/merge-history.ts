@@ -15,7 +15,7 @@ export type ReportedStep = readonly [
   diskUsedBytes: number | null,
   calls: number | null,
   durations: string,
-  // Absent if `calls` is null, and from nodes before 1.0.0.
+  // Absent if `calls` is null.
   errors?: ErrorCounts,
 ];
 

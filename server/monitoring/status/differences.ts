@@ -21,15 +21,7 @@ export function differingUsers(responses: Responses): DifferingUser[] {
   const reported = [...responses].flatMap(([id, { users }]): [string, ReadonlyMap<string, string>][] =>
     users === undefined ? [] : [[id, users]],
   );
-  // Release 0.3.0 omits the default payload flag and rewrites command rules, so a mixed cluster ignores both.
-  const isOlder = reported.map(([, users]) => [...users.values()].some((rules) => !rules.includes('sanitize-payload')));
-  const isMixed = new Set(isOlder).size > 1;
-  const comparable = (rules: string): string =>
-    isMixed ? rules.replaceAll(/ (?:sanitize-payload|[+-][^ )]+)/g, '') : rules;
-  const compared = reported.map(
-    ([id, users]) => [id, new Map([...users].map(([name, rules]) => [name, comparable(rules)]))] as const,
-  );
-  return differing(compared).map(([name, variants]) => ({
+  return differing(reported).map(([name, variants]) => ({
     name,
     variants: variants.map(([rules, nodes]) => ({ isThere: rules !== null, nodes })),
   }));
