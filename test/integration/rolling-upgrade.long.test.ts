@@ -188,56 +188,58 @@ test.serial('five nodes are upgraded from 1.2.0 and converted to neighbour place
   await assertPlantedFaultsAreFound(t, workloads, ports[0]);
 });
 
-test.serial('a rolling upgrade of two linked sites from 1.1.0 loses and repeats no write', async (t) => {
-  t.timeout(TEST_MS);
-  const [fra, nyc] = [await startOldSite(t, 'fra'), await startOldSite(t, 'nyc')];
-  await addLink(nyc.cluster.node(0), fra.linkPort);
-  const clusters = [fra.cluster, nyc.cluster];
-  const ports = clusters.flatMap((cluster) => cluster.ports);
+for (const release of [RELEASE_1_1, RELEASE_1_2]) {
+  test.serial(`a rolling upgrade of two linked sites from ${release.name} loses and repeats no write`, async (t) => {
+    t.timeout(TEST_MS);
+    const [fra, nyc] = [await startOldSite(t, 'fra', release), await startOldSite(t, 'nyc', release)];
+    await addLink(nyc.cluster.node(0), fra.linkPort);
+    const clusters = [fra.cluster, nyc.cluster];
+    const ports = clusters.flatMap((cluster) => cluster.ports);
 
-  const prng = new Prng(SEED);
-  const lists = new Lists(prng.fork(), STATE_COUNT);
-  const maps = [new LargeMap(HASH), new LargeMap(SORTED_SET)];
-  const shared = [new Counters(prng.fork()), ...maps];
-  // Sites do not isolate transfers or pops from each other, so each of these workloads runs at one site.
-  const local = [new Transfers(prng.fork()), lists];
-  for (const workload of [lists, ...maps]) await withClient(ports[0], (client) => workload.fill(client));
-  await waitUntilShipped(ports);
-  const loads = clusters.map((cluster, at) => new UpgradeLoad(cluster.ports, [...shared, local[at]], prng.fork()));
-  for (const load of loads) t.teardown(() => load.close());
-  const serve = (downPort?: number) =>
-    Promise.all(
-      loads.map((load, at) => {
-        const through = clusters[at].ports.filter((port) => port !== downPort);
-        return load.serve(through, REQUESTS_ONE_DOWN);
-      }),
-    );
-
-  await serve();
-  for (const cluster of prng.pick([clusters, clusters.toReversed()])) {
-    for (const [index, port] of cluster.ports.entries()) {
-      await assertBuilds(t, cluster, RELEASE_1_1, index);
-      await waitUntilStoppable(port);
-      t.is((await cluster.node(index).stop(STOP_MS, () => undefined))?.code, 0);
-      lists.growNext();
-      await serve(port);
-      await cluster.upgrade(index);
-      await waitUntilCaughtUp(cluster.ports);
-      await serve();
-    }
-    await waitUntilFinalized(cluster);
+    const prng = new Prng(SEED);
+    const lists = new Lists(prng.fork(), STATE_COUNT);
+    const maps = [new LargeMap(HASH), new LargeMap(SORTED_SET)];
+    const shared = [new Counters(prng.fork()), ...maps];
+    // Sites do not isolate transfers or pops from each other, so each of these workloads runs at one site.
+    const local = [new Transfers(prng.fork()), lists];
+    for (const workload of [lists, ...maps]) await withClient(ports[0], (client) => workload.fill(client));
     await waitUntilShipped(ports);
-  }
-  await Promise.all(loads.map((load) => load.drain()));
-  for (const load of loads) {
-    t.log('failed requests:', Object.fromEntries(load.failures));
-    assertNone(t, load.unexpectedErrors, 'unexpected errors');
-  }
-  await waitUntilShipped(ports);
-  const workloads = [...shared, ...local];
-  for (const port of ports) assertNone(t, await violations(workloads, port), `through port ${port}`);
-  await assertPlantedFaultsAreFound(t, workloads, ports[0]);
-});
+    const loads = clusters.map((cluster, at) => new UpgradeLoad(cluster.ports, [...shared, local[at]], prng.fork()));
+    for (const load of loads) t.teardown(() => load.close());
+    const serve = (downPort?: number) =>
+      Promise.all(
+        loads.map((load, at) => {
+          const through = clusters[at].ports.filter((port) => port !== downPort);
+          return load.serve(through, REQUESTS_ONE_DOWN);
+        }),
+      );
+
+    await serve();
+    for (const cluster of prng.pick([clusters, clusters.toReversed()])) {
+      for (const [index, port] of cluster.ports.entries()) {
+        await assertBuilds(t, cluster, release, index);
+        await waitUntilStoppable(port);
+        t.is((await cluster.node(index).stop(STOP_MS, () => undefined))?.code, 0);
+        lists.growNext();
+        await serve(port);
+        await cluster.upgrade(index);
+        await waitUntilCaughtUp(cluster.ports);
+        await serve();
+      }
+      await waitUntilFinalized(cluster);
+      await waitUntilShipped(ports);
+    }
+    await Promise.all(loads.map((load) => load.drain()));
+    for (const load of loads) {
+      t.log('failed requests:', Object.fromEntries(load.failures));
+      assertNone(t, load.unexpectedErrors, 'unexpected errors');
+    }
+    await waitUntilShipped(ports);
+    const workloads = [...shared, ...local];
+    for (const port of ports) assertNone(t, await violations(workloads, port), `through port ${port}`);
+    await assertPlantedFaultsAreFound(t, workloads, ports[0]);
+  });
+}
 
 test.serial(
   'a node that is upgraded too early says so, and release 1.1.0 takes its directory from there',
@@ -281,8 +283,12 @@ test.serial(
   },
 );
 
-async function startOldSite(t: ExecutionContext, name: string): Promise<{ cluster: TestCluster; linkPort: number }> {
-  const program = await programOf(RELEASE_1_1);
+async function startOldSite(
+  t: ExecutionContext,
+  name: string,
+  release: Release,
+): Promise<{ cluster: TestCluster; linkPort: number }> {
+  const program = await programOf(release);
   const secretFile = join(buildDir, `${name}-secret`);
   writeFileSync(secretFile, SECRET);
   const linkPorts = await freePorts(NODE_COUNT);
