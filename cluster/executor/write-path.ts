@@ -1,6 +1,4 @@
-/**
- * HOT PATH. Chooses how the rows of a non-strict batch reach other nodes. `server/docs/architecture.md` has the table.
- */
+/** HOT PATH. Chooses how the rows of a non-strict batch reach other nodes. `README.md` has the table. */
 import type { Failure } from '../failure.js';
 import { type BatchContent, readBytes, rowBytes } from '../quorum/batches/batch-message.js';
 import { type BatchRoute, isQuorumAlone, routeOf } from '../quorum/batches/batch-route.js';

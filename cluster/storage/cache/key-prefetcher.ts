@@ -1,4 +1,7 @@
-/** HOT PATH. When many requests arrive at once, prefetches the memory of their keys before the first of them runs. */
+/**
+ * HOT PATH. Memory latency dominates the cost of a short request. The keys of a pipeline, or of all clients in a tick,
+ * are therefore looked up together before the first request runs.
+ */
 import type { Address } from '../../ring/address.js';
 import type { Entry } from './entry.js';
 import { type EntryTable, NO_ENTRY } from './entry-table.js';
