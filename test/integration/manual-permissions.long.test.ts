@@ -51,7 +51,7 @@ test.serial('status runs with the documented permissions', async (t) => {
 
 test.serial('redis-cli --rdb exports keys with the documented permissions', async (t) => {
   const admin = connect(t, port);
-  await grant(admin, 'import-export.md', /`\+[^`]+`/);
+  await grant(admin, 'import-export.md', /`\+sync [^`]+`/);
   await admin.set('exported', 'value');
   const file = join(cluster.dir, 'dump.rdb');
   const result = await runProgram('redis-cli', ['-p', port, ...LOGIN, '--rdb', file]);
@@ -61,7 +61,7 @@ test.serial('redis-cli --rdb exports keys with the documented permissions', asyn
 
 test.serial('a Redis replicates a node with the documented permissions', async (t) => {
   const admin = connect(t, port);
-  await grant(admin, 'move-to-redis.md', /`\+[^`]+`/);
+  await grant(admin, 'move-to-redis.md', /`\+psync [^`]+`/);
   const { client: replica } = await startSource(t, ['--masteruser', 'tool', '--masterauth', 'secret']);
   await replica.replicaof('127.0.0.1', port);
   await untilInfo(replica, /master_link_status:up/);
