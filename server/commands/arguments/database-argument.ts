@@ -6,7 +6,7 @@ import { INT32_MAX, INT32_MIN, integerOf } from './words.js';
 const OUT_OF_RANGE = 'ERR DB index is out of range';
 const NOT_AN_INT32 = `ERR value is out of range, value must between ${INT32_MIN} and ${INT32_MAX}`;
 
-/** Parses a database number and maps it to the storage database (`ClientConnection.db`). */
+/** Parses a database number and maps it to the storage database (`Keys.storedDatabase`). */
 export function storedDatabaseOf({ server, job }: Call, argument: Buffer): number {
   return job.keys.storedDatabase(databaseOf(server, argument));
 }
