@@ -64,8 +64,8 @@ export class Coordinator {
   constructor({ node, registry, indexes, scheduler, timers, random, timeoutMs }: CoordinatorParts) {
     const { counters, paths, thresholds, memory } = this;
     const newTask = (isCancelled?: () => boolean): Task => new Task(scheduler, memory, isCancelled);
-    const steps = new LocalSteps(node, indexes, new Ownership(node, indexes.shards, random));
-    const [planner, slots] = [new Planner(node, indexes.shards), new Semaphore(ACTIVE_SEARCHES_MAX)];
+    const steps = new LocalSteps(node, indexes, new Ownership(node, random));
+    const [planner, slots] = [new Planner(node), new Semaphore(ACTIVE_SEARCHES_MAX)];
     this.#parts = { node, registry, timers, steps, planner, slots, thresholds, counters, paths, newTask };
     this.#responder = new Responder(node.queries, { world: { timers, random }, registry, steps, thresholds, newTask });
     this.#timeoutMs = timeoutMs;

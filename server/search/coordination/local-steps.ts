@@ -71,9 +71,9 @@ export class LocalSteps {
   *#open({ local, unsure }: Context, { index, request, body }: Step<'open'>): Work<ResultOf<'open'>> {
     const { held, compared, evaluated } = body;
     this.#requireServed(local, [...held, ...compared, ...evaluated]);
-    const lacking = this.ownership.lacking(index.definition, held);
+    const lacking = this.ownership.lacking(index, held);
     if (lacking.length > 0) throw new Declined(lacking);
-    const token = this.ownership.promise(held);
+    const token = this.ownership.promise(index, held);
     const digests = compared.map((shard) => local.versions.digest(wholeShard(shard)));
     const documents = held.reduce((sum, shard) => sum + local.versions.digest(wholeShard(shard)).count, 0);
     const answered = new Set(unsure.length === 0 ? [] : [...held, ...compared]);
@@ -89,7 +89,7 @@ export class LocalSteps {
 
   *#examine({ task, local }: Context, { body: { split, listed } }: Step<'examine'>): Work<ResultOf<'examine'>> {
     const require = (range: Range): void => {
-      if (!isRange(range, this.indexes.shards.count)) throw new MalformedFields('invalid range');
+      if (!isRange(range, local.registered.shards.count)) throw new MalformedFields('invalid range');
       this.#requireServed(local, [range.shard]);
     };
     const digests = [];
@@ -125,8 +125,7 @@ export class LocalSteps {
   *#measure({ local }: Context, { index, request, body }: Step<'measure'>): Work<ResultOf<'measure'>> {
     const { scope, arrived } = this.#select(local, body);
     const { partitioner } = this.node.routes;
-    const shardOf = (key: string) =>
-      this.indexes.shards.of(partitioner.addressOf(index.db, Buffer.from(key, 'latin1')));
+    const shardOf = (key: string) => index.shards.of(partitioner.addressOf(index.db, Buffer.from(key, 'latin1')));
     const { documents, failures } = local.versions.count(scope, shardOf);
     const statistics = yield* statisticsIn(local, request, scope);
     return { head: { documents, failures, statistics, arrived }, items: [] };
@@ -149,7 +148,7 @@ export class LocalSteps {
   }
 
   #requireServed(local: LocalIndex, shards: readonly number[]): void {
-    if (shards.some((shard) => shard >= this.indexes.shards.count)) throw new MalformedFields('invalid shard');
+    if (shards.some((shard) => shard >= local.registered.shards.count)) throw new MalformedFields('invalid shard');
     const missing = shards.filter((shard) => !local.serves(shard));
     if (missing.length > 0) throw new Declined([...new Set(missing)]);
   }
@@ -161,7 +160,7 @@ export class LocalSteps {
     this.#requireServed(local, evaluated);
     const arrivals = since === 0 ? [] : this.indexes.arrivals.since(since);
     if (arrivals === undefined) throw new Declined();
-    const shards = new Uint8Array(this.indexes.shards.count);
+    const shards = new Uint8Array(local.registered.shards.count);
     for (const shard of evaluated) shards[shard] = 1;
     const leftOut = new Set(excluded);
     const arrived: string[] = [];

@@ -169,7 +169,15 @@ export const STEPS: { readonly [N in StepName]: StepRow<N> } = {
 };
 
 /** `QUERY_KIND.searchStep`. `token` is the one that `open` has returned, and 0 in `open` itself. */
-export const STEP_QUERY = fieldsOf({ code: U8, name: TEXT, id: TEXT, token: U64, args: listOf(BYTES), body: REST });
+export const STEP_QUERY = fieldsOf({
+  code: U8,
+  name: TEXT,
+  id: TEXT,
+  layout: U32,
+  token: U64,
+  args: listOf(BYTES),
+  body: REST,
+});
 
 /** `QUERY_KIND.searchPoll` and `searchCancel`. */
 export const JOB_ID = U64;

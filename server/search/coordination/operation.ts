@@ -153,7 +153,7 @@ export class Operation implements AttemptOwner {
   }
 
   #plan(): Plan | Shortfall {
-    return this.parts.planner.plan(this.goal.index.definition, this.#spreads, this.#experience);
+    return this.parts.planner.plan(this.goal.index, this.#spreads, this.#experience);
   }
 
   #interruptionFor({ answered, needed, declining }: Shortfall): Error {

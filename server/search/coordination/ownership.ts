@@ -3,10 +3,17 @@
 import type { ClusterNode } from '../../../cluster/node.js';
 import { roleAt } from '../../../cluster/placement/placement.js';
 import type { Random } from '../../../cluster/ports/random.js';
+import type { Partition } from '../../../cluster/ring/slots.js';
 import type { IndexDefinition } from '../definition/definition.js';
-import type { Shards } from '../feed/shards.js';
+import type { RegisteredIndex } from '../registry/index-registry.js';
+import type { Shards } from '../registry/shards.js';
 
 type Node = Pick<ClusterNode, 'membership' | 'routes' | 'strict'>;
+
+interface Group {
+  readonly partition: Partition;
+  readonly n: number;
+}
 
 /** A number that another process is unlikely to draw. Never 0. */
 export function randomId(random: Random): number {
@@ -18,17 +25,16 @@ export function hasStrictKeys({ strict }: Pick<Node, 'strict'>, { prefixes }: In
 }
 
 export class Ownership {
-  /** The shards that searches rely on under the current token. */
-  readonly #promised = new Set<number>();
+  /** The replication groups that searches rely on under the current token. */
+  readonly #promised = new Map<number, Group>();
   #token: number | undefined;
 
   constructor(
     private readonly node: Node,
-    private readonly shards: Shards,
     private readonly random: Random,
   ) {
     node.membership.onChange(() => {
-      if ([...this.#promised].every((shard) => this.#holds(shard))) return;
+      if ([...this.#promised.values()].every((group) => this.#holds(group))) return;
       this.#promised.clear();
       this.#token = undefined;
     });
@@ -40,31 +46,35 @@ export class Ownership {
   }
 
   /** The shards for which this node may lack acknowledged writes, beyond what its quorum allows for. */
-  lacking(definition: IndexDefinition, shards: readonly number[]): number[] {
-    const isStrict = hasStrictKeys(this.node, definition);
-    return shards.filter((shard) => !this.#holds(shard) || (isStrict && !this.#votes(shard)));
+  lacking(index: RegisteredIndex, shards: readonly number[]): number[] {
+    const isStrict = hasStrictKeys(this.node, index.definition);
+    return shards.filter((shard) => {
+      const group = groupOf(index.shards, shard);
+      return !this.#holds(group) || (isStrict && !this.#votes(group));
+    });
   }
 
   /** Returns a token that stays current while this node holds the shards. */
-  promise(shards: readonly number[]): number {
-    for (const shard of shards) this.#promised.add(shard);
+  promise(index: RegisteredIndex, shards: readonly number[]): number {
+    for (const shard of shards) {
+      const group = groupOf(index.shards, shard);
+      this.#promised.set(group.n * index.shards.partitionCount + group.partition, group);
+    }
     this.#token ??= randomId(this.random);
     return this.#token;
   }
 
-  #holds(shard: number): boolean {
-    const { partition, n } = this.#groupOf(shard);
+  #holds({ partition, n }: Group): boolean {
     const placement = this.node.routes.placement(partition, n);
     return placement.isOwn && roleAt(placement, placement.ownPosition) !== 'receiver';
   }
 
   /** A strict write is acknowledged before it is applied, so only voters know of it. */
-  #votes(shard: number): boolean {
-    return (this.node.strict.voterState(this.#groupOf(shard)) ?? 'voter') === 'voter';
+  #votes(group: Group): boolean {
+    return (this.node.strict.voterState(group) ?? 'voter') === 'voter';
   }
+}
 
-  #groupOf(shard: number) {
-    const { shards } = this;
-    return { partition: shards.partitionOf(shard), n: shards.classes[shards.classOf(shard)].n };
-  }
+function groupOf(shards: Shards, shard: number): Group {
+  return { partition: shards.partitionOf(shard), n: shards.classOf(shard).n };
 }

@@ -4,16 +4,11 @@ import type { ClusterNode } from '../../../cluster/node.js';
 import { isReachable, type Target } from '../../../cluster/placement/target.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
-import {
-  missingResponses,
-  type QuorumClass,
-  quorumClasses,
-  type ScanQuorum,
-  scanQuorumOf,
-} from '../../../cluster/services/scan/scan-quorum.js';
+import { missingResponses, type ScanQuorum, scanQuorumOf } from '../../../cluster/services/scan/scan-quorum.js';
 import type { Peer } from '../../../cluster/wire/peer.js';
 import type { IndexDefinition } from '../definition/definition.js';
-import type { Shards } from '../feed/shards.js';
+import type { RegisteredIndex } from '../registry/index-registry.js';
+import type { Shards } from '../registry/shards.js';
 import { LAGGING_US, LATE_MS, LATE_ROUND_TRIPS } from './limits.js';
 import { hasStrictKeys } from './ownership.js';
 import { type Plan, planSearch, type Shortfall } from './plan.js';
@@ -26,8 +21,6 @@ export interface Experience {
 }
 
 interface IndexState {
-  /** The class of each shard. Only the keyspaces that its prefixes overlap count, so the others need no quorum. */
-  readonly classes: ReadonlyMap<number, QuorumClass>;
   /** As the last search has estimated. */
   documents: number;
   lagging: { readonly ids: ReadonlySet<NodeId>; readonly untilUs: number } | undefined;
@@ -48,7 +41,6 @@ export class Planner {
 
   constructor(
     private readonly node: Pick<ClusterNode, 'clock' | 'keyspaces' | 'leaders' | 'membership' | 'routes' | 'strict'>,
-    private readonly shards: Shards,
   ) {
     node.membership.onChange(() => this.#membershipChanges++);
   }
@@ -65,7 +57,7 @@ export class Planner {
     this.#stateOf(definition).lagging = { ids, untilUs: this.node.clock.monotonicUs() + LAGGING_US };
   }
 
-  plan(definition: IndexDefinition, spreads: boolean, { declined, late }: Experience): Plan | Shortfall {
+  plan({ definition, shards }: RegisteredIndex, spreads: boolean, { declined, late }: Experience): Plan | Shortfall {
     const { leaders } = this.node;
     const state = this.#stateOf(definition);
     const ranks = this.#ranks(state, late);
@@ -75,9 +67,9 @@ export class Planner {
     const known = state.plans.get(spreads);
     if (isUsual && known?.signature === signature) return known.plan;
     const plan = planSearch({
-      shards: [...state.classes.keys()],
+      shards: Array.from({ length: shards.count }, (_, shard) => shard),
       spreads,
-      quorumOf: (shard) => this.#quorumOf(state, shard, isStrict),
+      quorumOf: (shard) => this.#quorumOf(shards, shard, isStrict),
       rankOf: (target) => ranks.get(target),
       declines: ({ id }, shard) => declined.get(id)?.size === 0 || declined.get(id)?.has(shard) === true,
       missing: (quorum, responders) => missingResponses(leaders, quorum, responders, false),
@@ -87,21 +79,20 @@ export class Planner {
   }
 
   /** The reachable primaries of each shard that has more of them than a quorum needs. */
-  spareQuorums(definition: IndexDefinition): Map<number, Pick<ScanQuorum, 'primaries' | 'needed'>> {
+  spareQuorums({ definition, shards }: RegisteredIndex): Map<number, Pick<ScanQuorum, 'primaries' | 'needed'>> {
     const quorums = new Map<number, Pick<ScanQuorum, 'primaries' | 'needed'>>();
     const isStrict = hasStrictKeys(this.node, definition);
-    const state = this.#stateOf(definition);
-    for (const shard of state.classes.keys()) {
-      const { primaries, needed } = this.#quorumOf(state, shard, isStrict);
+    for (let shard = 0; shard < shards.count; shard++) {
+      const { primaries, needed } = this.#quorumOf(shards, shard, isStrict);
       const reachable = primaries.filter(isReachable);
       if (needed > 1 && reachable.length > needed) quorums.set(shard, { primaries: reachable, needed });
     }
     return quorums;
   }
 
-  #quorumOf({ classes }: IndexState, shard: number, isStrict: boolean): ScanQuorum {
-    const { shards, node } = this;
-    const kind = classes.get(shard) ?? shards.classes[shards.classOf(shard)];
+  #quorumOf(shards: Shards, shard: number, isStrict: boolean): ScanQuorum {
+    const { node } = this;
+    const kind = shards.classOf(shard);
     const partition = shards.partitionOf(shard);
     const quorum = scanQuorumOf(kind, node.routes.placement(partition, kind.n));
     if (!isStrict || !node.strict.hasKeysWith(kind.n)) return quorum;
@@ -133,23 +124,8 @@ export class Planner {
   #stateOf(definition: IndexDefinition): IndexState {
     const known = this.#states.get(definition);
     if (known !== undefined) return known;
-    const state = { classes: this.#classesOf(definition), documents: 0, lagging: undefined, plans: new Map() };
+    const state = { documents: 0, lagging: undefined, plans: new Map() };
     this.#states.set(definition, state);
     return state;
-  }
-
-  #classesOf({ prefixes }: IndexDefinition): Map<number, QuorumClass> {
-    const { shards } = this;
-    const { keyspaces } = this.node;
-    const inner = keyspaces.rows().filter(({ prefix }) => prefixes.some((outer) => prefix.startsWith(outer)));
-    const rows = [...prefixes.map((prefix) => keyspaces.of(prefix)), ...inner];
-    const overlapped = quorumClasses({ rows: () => rows });
-    const classes = new Map<number, QuorumClass>();
-    for (let shard = 0; shard < shards.count; shard++) {
-      const { n, sloppy } = shards.classes[shards.classOf(shard)];
-      const kind = overlapped.find((each) => each.n === n && each.sloppy === sloppy);
-      if (kind !== undefined) classes.set(shard, kind);
-    }
-    return classes;
   }
 }

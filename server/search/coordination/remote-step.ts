@@ -28,6 +28,7 @@ export function encodeStep<N extends StepName>({ name, index, request, token, bo
     code: STEPS[name].code,
     name: index.definition.name,
     id: index.id,
+    layout: index.shards.layout,
     token,
     args: request?.args ?? [],
     body: encode(STEPS[name].body, body),

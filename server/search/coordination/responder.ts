@@ -40,6 +40,7 @@ interface Job {
 
 const NOTHING = Buffer.alloc(0);
 const DECLINED: Response = { kind: 'declined', shards: [], error: '' };
+const OTHER_LAYOUT = 'TRYAGAIN the nodes differ in the N of a keyspace that the index overlaps';
 const STEP_NAMES = new Map(Object.entries(STEPS).map(([name, { code }]) => [code, name as StepName]));
 
 export class Responder {
@@ -108,6 +109,7 @@ export class Responder {
     if (registry.get(query.name)?.id !== query.id) await registry.sync();
     const index = registry.get(query.name);
     if (index?.id !== query.id) throw new Declined();
+    if (index.shards.layout !== query.layout) throw new Declined([], OTHER_LAYOUT);
     const request = query.args.length === 0 ? undefined : parseRequest(index.definition, query.args);
     const result = await steps.run(job.task, { name, index, request, token: query.token, body });
     return piecesOf(name, result, job.id, thresholds.pieceBytes);

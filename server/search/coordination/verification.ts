@@ -159,7 +159,7 @@ class Verification {
   async #survey(): Promise<void> {
     const { index, owner, parts, plan } = this.attempt;
     owner.hasSurveyed = true;
-    const quorums = parts.planner.spareQuorums(index.definition);
+    const quorums = parts.planner.spareQuorums(index);
     const shardsOf = new Map<Target, number[]>();
     for (const [shard, { primaries }] of quorums) for (const target of primaries) addTo(shardsOf, target, shard);
     if (shardsOf.size === 0) return;

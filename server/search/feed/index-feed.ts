@@ -55,7 +55,7 @@ export class IndexFeed {
     this.#indexer = new Indexer(deps, registered, memory);
     this.keys = this.#indexer.keys;
     this.#pause = new Pause(deps.timers);
-    this.#states = new Uint8Array(deps.shards.partitionCount);
+    this.#states = new Uint8Array(registered.shards.partitionCount);
     this.partitionsLeft = this.#states.length;
   }
 
@@ -138,7 +138,7 @@ export class IndexFeed {
 
   #takeDue(nowMs: number): Address | undefined {
     const entry = this.keys.deadlines.takeDue(nowMs);
-    return entry && new Address(this.deps.shards.partitionOf(entry.shard), this.registered.db, entry.key);
+    return entry && new Address(this.registered.shards.partitionOf(entry.shard), this.registered.db, entry.key);
   }
 
   /** The index has forgotten the keys that had expired, so only scans can find them. */

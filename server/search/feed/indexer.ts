@@ -21,14 +21,12 @@ import type { Work } from '../work.js';
 import type { ArrivalLog } from './arrival-log.js';
 import { IndexedKeys } from './indexed-keys.js';
 import { LocalRead, type ReadSource } from './local-read.js';
-import type { Shards } from './shards.js';
 import { wholeShard } from './version-table.js';
 import { CANCELLED, type WorkScheduler } from './work-scheduler.js';
 
 /** What all indexes of a node share. */
 export interface FeedDependencies {
   readonly node: Pick<ClusterNode, 'replica' | 'keyspaces' | 'clock' | 'hybridClock' | 'routes' | 'strict'>;
-  readonly shards: Shards;
   readonly arrivals: ArrivalLog;
   readonly scheduler: WorkScheduler;
   readonly timers: Timers;
@@ -55,12 +53,12 @@ export class Indexer {
 
   constructor(
     private readonly deps: FeedDependencies,
-    registered: RegisteredIndex,
+    private readonly registered: RegisteredIndex,
     private readonly memory: MemoryListener,
   ) {
     const seed = deps.random.bytes(4).readUInt32LE(0);
-    this.keys = new IndexedKeys(registered, deps.arrivals, deps.node.clock, deps.shards.count, seed);
-    this.#epochs = new Uint32Array(deps.shards.partitionCount);
+    this.keys = new IndexedKeys(registered, deps.arrivals, deps.node.clock, registered.shards.count, seed);
+    this.#epochs = new Uint32Array(registered.shards.partitionCount);
     this.#source = { node: deps.node, definition: registered.definition, firstFields: this.keys.firstFields };
   }
 
@@ -111,7 +109,7 @@ export class Indexer {
     for (let read = next(); read !== undefined; read = next()) {
       const { address } = read;
       const reading = read.attempt();
-      const shard = this.deps.shards.of(address);
+      const shard = this.registered.shards.of(address);
       const epoch = this.#epochs[address.partition];
       if (typeof reading === 'object' && reading.version === undefined) this.noteRemovals();
       if (reading === 'unreadable') this.keys.markUnreadable(address.key, shard, clock.nowMs() + FEED_RETRY_MS, epoch);
@@ -137,7 +135,7 @@ export class Indexer {
   }
 
   #shardsOf(partition: Partition) {
-    const { shards } = this.deps;
+    const { shards } = this.registered;
     return shards.classes.map((_, classIndex) => wholeShard(shards.at(classIndex, partition)));
   }
 

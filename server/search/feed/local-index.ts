@@ -53,7 +53,7 @@ export class LocalIndex {
 
   /** From 0 to 1. */
   get builtShare(): number {
-    return 1 - this.feed.partitionsLeft / this.deps.shards.partitionCount;
+    return 1 - this.feed.partitionsLeft / this.registered.shards.partitionCount;
   }
 
   /** Whether searches could use more of it by waiting. */
@@ -63,7 +63,7 @@ export class LocalIndex {
 
   /** Ask after `caughtUp`, and again before each evaluation. */
   serves(shard: number): boolean {
-    const partition = this.deps.shards.partitionOf(shard);
+    const partition = this.registered.shards.partitionOf(shard);
     return this.error === undefined && this.feed.isIndexed(partition) && this.deps.node.replica.serves(partition);
   }
 
@@ -74,7 +74,7 @@ export class LocalIndex {
 
   get awaitsFirstBuild(): boolean {
     if (!this.#isFirstFeed || this.feed.wasBuilt) return false;
-    for (let partition = 0 as Partition; partition < this.deps.shards.partitionCount; partition++)
+    for (let partition = 0 as Partition; partition < this.registered.shards.partitionCount; partition++)
       if (this.awaits(partition)) return true;
     return false;
   }
@@ -140,7 +140,8 @@ export class LocalIndex {
   }
 
   #preparedKeys(): UnsureKey[] {
-    const { node, shards } = this.deps;
+    const { node } = this.deps;
+    const { shards } = this.registered;
     const keys: UnsureKey[] = [];
     for (const { db, key } of node.strict.unappliedKeys()) {
       if (db !== this.registered.db || !covers(this.registered.definition, key)) continue;

@@ -11,9 +11,8 @@ import { IndexMemory, type MemoryLimits } from './index-memory.js';
 import type { FeedDependencies } from './indexer.js';
 import { LocalIndex } from './local-index.js';
 import { PrefixTable } from './prefix-table.js';
-import { Shards } from './shards.js';
 
-interface Dependencies extends Omit<FeedDependencies, 'node' | 'shards' | 'arrivals' | 'scans'>, MemoryLimits {
+interface Dependencies extends Omit<FeedDependencies, 'node' | 'arrivals' | 'scans'>, MemoryLimits {
   readonly node: FeedDependencies['node'] & Pick<ClusterNode, 'derived'>;
   readonly registry: Pick<IndexRegistry, 'list' | 'onChange'>;
 }
@@ -35,7 +34,6 @@ export interface FeedStatistics {
 }
 
 export class LocalIndexes {
-  readonly shards: Shards;
   readonly arrivals = new ArrivalLog();
   readonly #shared: FeedDependencies;
   readonly #memory: IndexMemory;
@@ -45,8 +43,7 @@ export class LocalIndexes {
 
   constructor(private readonly deps: Dependencies) {
     const { node, registry } = deps;
-    this.shards = new Shards(node.keyspaces, node.routes.partitionCount);
-    this.#shared = { ...deps, shards: this.shards, arrivals: this.arrivals, scans: new Semaphore(SCANS_MAX) };
+    this.#shared = { ...deps, arrivals: this.arrivals, scans: new Semaphore(SCANS_MAX) };
     this.#memory = new IndexMemory(deps, () => this.#all);
     registry.onChange(() => this.#follow());
     this.#follow();
@@ -78,8 +75,8 @@ export class LocalIndexes {
       bytesMax: this.deps.bytesMax(),
       backlog: sumOf(({ feed }) => feed.backlog),
       building: sumOf(({ isBuilding }) => Number(isBuilding)),
-      shardsBuilding: sumOf(({ isBuilding, feed }) =>
-        isBuilding ? feed.partitionsLeft * this.shards.classes.length : 0,
+      shardsBuilding: sumOf(({ isBuilding, feed, registered }) =>
+        isBuilding ? feed.partitionsLeft * registered.shards.classes.length : 0,
       ),
       overLimit: this.#all.flatMap(({ error, registered }) => (error === undefined ? [] : registered.definition.name)),
     };

@@ -12,12 +12,12 @@ import { covers } from '../definition/definition.js';
 import { documentOf, IndexingFailure } from '../documents/document.js';
 import { NO_STATISTICS } from '../evaluation/statistics.js';
 import { parseRequest } from '../query/parse-request.js';
+import type { Shards } from '../registry/shards.js';
 import { finish } from '../work.js';
 import { UNREADABLE_VERSION } from './indexed-keys.js';
 import { type KeyReading, NO_VALUE, readKey, visibleElement } from './key-reading.js';
 import type { LocalIndex } from './local-index.js';
 import type { LocalIndexes } from './local-indexes.js';
-import type { Shards } from './shards.js';
 import { type EntryState, type KeyEntry, VersionTable, wholeShard } from './version-table.js';
 
 type VerifiedNode = Pick<ClusterNode, 'replica' | 'keyspaces' | 'clock'>;
@@ -29,11 +29,12 @@ export function verifyIndexes(node: VerifiedNode, indexes: LocalIndexes, stored:
   const rows = indexes.all().length === 0 ? undefined : node.replica.verify(stored)?.rows;
   if (rows === undefined) return [];
   return indexes.all().flatMap((index) => {
-    const entries = entriesOf(index.versions, indexes.shards);
+    const { shards } = index.registered;
+    const entries = entriesOf(index.versions, shards);
     const errors = [
-      ...rowErrors(node, index, indexes.shards, entries, rows),
-      ...digestErrors(index.versions, indexes.shards, entries),
-      ...documentErrors(index, indexes.shards, entries),
+      ...rowErrors(node, index, shards, entries, rows),
+      ...digestErrors(index.versions, shards, entries),
+      ...documentErrors(index, shards, entries),
     ];
     return errors.map((error) => `index ${index.registered.definition.name}: ${error}`);
   });

@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import type { Failure } from '../../../cluster/failure.js';
+import type { Keyspaces } from '../../../cluster/placement/keyspaces/keyspaces.js';
 import type { Log } from '../../../cluster/ports/log.js';
 import type { LeaderView } from '../../../cluster/quorum/eligibility/leader-view.js';
 import type { Databases } from '../../../cluster/replicated-config/databases/databases.js';
@@ -10,6 +11,7 @@ import type { Sites } from '../../../cluster/sites/sites.js';
 import type { IndexDefinition } from '../definition/definition.js';
 import { INDEX_NAME_BYTES_MAX, INDEXES_MAX } from '../limits.js';
 import { SearchError } from '../search-error.js';
+import { Shards } from './shards.js';
 
 export interface RegisteredIndex {
   readonly definition: IndexDefinition;
@@ -20,11 +22,14 @@ export interface RegisteredIndex {
   readonly id: string;
   /** The stored database that is database 0 now. */
   readonly db: number;
+  readonly shards: Shards;
 }
 
 interface RegistryNode {
   readonly indexDefinitions: IndexDefinitions;
   readonly databases: Pick<Databases, 'stored' | 'flushedUpTo'>;
+  readonly keyspaces: Keyspaces;
+  readonly routes: { readonly partitionCount: number };
   readonly leaders: Pick<LeaderView, 'checkStall' | 'stalls'>;
   readonly sites: Pick<Sites, 'sendIndex'> | undefined;
 }
@@ -123,7 +128,7 @@ export class IndexRegistry {
   }
 
   #update(): void {
-    const { databases } = this.node;
+    const { databases, keyspaces, routes } = this.node;
     const db = databases.stored(0);
     const database = `${db}.${databases.flushedUpTo(db)}`;
     const before = this.#entries;
@@ -136,7 +141,12 @@ export class IndexRegistry {
         continue;
       }
       const definition = isSame ? known.index?.definition : this.#parsed(name, text);
-      const index = definition && { definition, id: `${digestOf(text)}.${database}`, db };
+      const index = definition && {
+        definition,
+        id: `${digestOf(text)}.${database}`,
+        db,
+        shards: new Shards(keyspaces, definition.prefixes, routes.partitionCount),
+      };
       this.#entries.set(name, { text, database, index });
     }
     const list = [...this.#entries.values()].flatMap(({ index }) => index ?? []);

@@ -7,7 +7,7 @@ import type { RegisteredIndex } from '../../../../server/search/registry/index-r
 import type { Machine } from '../../world/machine.js';
 import { type Client, stringsOf } from '../client.js';
 import type { Stage } from '../stage.js';
-import { indexesOn, indexOn, localHits } from './inspect.js';
+import { indexOn, localHits } from './inspect.js';
 import { KEYS, TAGS } from './writes.js';
 
 /** Undefined unless the key is a document of the index. */
@@ -34,7 +34,7 @@ export async function observeIndex(stage: Stage, name: string): Promise<(client:
     const unsure = await index.caughtUp();
     for (const key of COVERED_KEYS) {
       if (!cluster.primariesOf(key, machine.node?.keyspaces.of(key).n ?? 0).includes(machine)) continue;
-      const range = wholeShard(indexesOn(stage, machine).shards.of(cluster.addressOf(key)));
+      const range = wholeShard(index.registered.shards.of(cluster.addressOf(key)));
       const entry = index.versions.entries(range).find((each) => each.key === key);
       const isUnsure = unsure.some((each) => each.key === key);
       observed.push({ host: machine.host, key, isUnsure, document: documentIn(index, key), entry });

@@ -253,7 +253,7 @@ test.serial(
       await client.call(...CREATE);
       await client.call('HSET', 'd:0', ...fields(600));
       const index = indexOn(stage, client.machine, 'i');
-      const shard = indexesOn(stage, client.machine).shards.of(stage.cluster.small.cluster.addressOf('d:0'));
+      const shard = index.registered.shards.of(stage.cluster.small.cluster.addressOf('d:0'));
       const versions = new Set<unknown>();
       for (const first of ['f0', 'f1', 'f10', 'f100']) {
         await client.call('HDEL', 'd:0', first);

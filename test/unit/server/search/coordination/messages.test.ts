@@ -1,5 +1,6 @@
 import test from 'ava';
 import { decode, encode } from '../../../../../cluster/bytes/codecs.js';
+import { Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
 import { QUERY_KIND } from '../../../../../cluster/wire/queries.js';
 import { newSearchPaths } from '../../../../../server/search/coordination/counters.js';
 import { Declined, Setback } from '../../../../../server/search/coordination/interruption.js';
@@ -12,17 +13,20 @@ import { Task } from '../../../../../server/search/coordination/task.js';
 import { parseDefinition } from '../../../../../server/search/definition/parse-definition.js';
 import { WorkScheduler } from '../../../../../server/search/feed/work-scheduler.js';
 import { parseRequest } from '../../../../../server/search/query/parse-request.js';
+import { Shards } from '../../../../../server/search/registry/shards.js';
 import { SearchError } from '../../../../../server/search/search-error.js';
 import { SEED } from '../../../../run-mode.js';
+import { ROW } from '../../../../simulation/fixtures/small-cluster.js';
 import { Prng } from '../../../../simulation/world/prng.js';
 
 const definition = parseDefinition(['i', 'SCHEMA', 't', 'TEXT'].map((word) => Buffer.from(word)));
+const shards = new Shards(new Keyspaces([ROW]), definition.prefixes, 8);
 const COMMON = {
-  index: { definition, id: 'd', db: 0 },
+  index: { definition, id: 'd', db: 0, shards },
   request: parseRequest(definition, [Buffer.from('*')]),
   token: 7,
 };
-const HEADER = '01000000 69 01000000 64 0700000000000000 01000000 01000000 2a';
+const HEADER = '01000000 69 01000000 64 513fbd34 0700000000000000 01000000 01000000 2a';
 const STATISTICS = { documents: 2, length: 3, frequencies: new Map([['a', 1]]) };
 const STATISTICS_BYTES = '0200000000000000 0300000000000000 01000000 01000000 61 0100000000000000';
 const SELECTION = { evaluated: [5], excluded: ['k'], since: 8, removedUpTo: 6 };
