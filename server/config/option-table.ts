@@ -20,7 +20,7 @@ export function optionTable(): string {
 
 function tableRow(row: OptionRow): string {
   const change = row.mutable === true ? 'yes' : '';
-  return `| \`${row.name}\` | ${formatDefault(row)} | ${row.type.bounds} | ${change} | ${row.doc} |`;
+  return `| \`${row.name}\` | ${formatDefault(row)} | ${row.type.brief ?? row.type.bounds} | ${change} | ${row.doc} |`;
 }
 
 function tableHeader(heading: string): readonly string[] {
@@ -33,11 +33,20 @@ function tableHeader(heading: string): readonly string[] {
   ];
 }
 
+const MARKDOWN_LINK = /\[([^\]]+)\]\(([^)]+)\)/g;
+
+/** An option's entry in `--help`. The links of its description become lines that name the manual's pages. */
+function helpEntry(row: OptionRow): string {
+  const details = [
+    row.doc.replace(MARKDOWN_LINK, '$1'),
+    `${row.type.bounds}; default: ${formatDefault(row)}`,
+    ...Array.from(row.doc.matchAll(MARKDOWN_LINK), ([, , page]) => `see server/docs/${page}`),
+  ];
+  return [`  --${row.name}`, ...details].join('\n      ');
+}
+
 /** Returns the output of `--help`. */
 export function helpText(): string {
-  const lines = ALL_OPTIONS.map(
-    (row) => `  --${row.name}\n      ${row.doc}\n      ${row.type.bounds}; default: ${formatDefault(row)}`,
-  );
   return [
     'Usage: cartwheel [file] [--option value …] [-] run a node',
     '       cartwheel status [--port P] [--watch]   show cluster status (see status --help)',
@@ -54,7 +63,7 @@ export function helpText(): string {
     '(CARTWHEEL_REQUEST_TIMEOUT_MS=500) or on the command line, in increasing precedence. A redis.conf works unchanged;',
     'options that have no effect in Cartwheel are logged.',
     '',
-    ...lines,
+    ...ALL_OPTIONS.map(helpEntry),
     '',
   ].join('\n');
 }

@@ -15,6 +15,8 @@ export interface ParseFailure {
 export interface OptionType<T> {
   /** Human-readable description of the allowed values, e.g. `0 to 65535`. */
   readonly bounds: string;
+  /** Replaces `bounds` in the manual's table, whose introduction explains lists and names once. */
+  readonly brief?: string;
   /** `before` is the current value, for options that can be updated in part. */
   parse(text: string, before?: T): Parsed<T>;
   /** The value consists of several words. */
@@ -156,11 +158,12 @@ export function oneOf<const W extends readonly string[]>(...words: W): OptionTyp
 /** A UTF-8 string of at most `lengthMax` characters that matches `pattern`, if given. */
 export function text(
   lengthMax: number,
-  pattern?: { readonly form: RegExp; readonly description: string },
+  pattern?: { readonly form: RegExp; readonly description: string; readonly brief?: string },
 ): OptionType<string> {
   const bounds = pattern?.description ?? `up to ${lengthMax} characters`;
   return {
     bounds,
+    brief: pattern?.brief ?? 'text',
     parse(bytes) {
       const value = decodeUtf8(bytes);
       if (bytesOf(value) !== bytes) return bad('argument must be in UTF-8');
@@ -173,19 +176,28 @@ export function text(
   };
 }
 
-export const host: OptionType<string> = text(253, { form: /^[\w.:%-]*$/, description: 'a host name or an IP address' });
+export const host: OptionType<string> = text(253, {
+  form: /^[\w.:%-]*$/,
+  description: 'a host name or an IP address',
+  brief: 'host',
+});
 export const word: OptionType<string> = text(64, {
   form: /^[\w.-]*$/,
   description: 'up to 64 letters, digits and any of ._-',
+  brief: 'name',
 });
 
-/** A file or directory path. Relative paths are resolved against `dir`. */
-export const file: OptionType<string> = { ...text(PATH_CHARS_MAX), namesFile: true };
+/** A file or directory path. */
+export const path: OptionType<string> = { ...text(PATH_CHARS_MAX), brief: 'path' };
+
+/** A path that is resolved against `dir` if it is relative. */
+export const file: OptionType<string> = { ...path, namesFile: true };
 
 /** Raw bytes in any encoding, for values such as passwords that must match what clients send. */
 export function bytes(lengthMax: number, description = `up to ${lengthMax} bytes`): OptionType<string> {
   return {
     bounds: description,
+    brief: 'text',
     parse: (value) => (value.length > lengthMax ? bad(`argument must have at most ${lengthMax} bytes`) : good(value)),
     print: String,
   };
@@ -203,6 +215,7 @@ export function listOf(
 ): OptionType<readonly string[]> {
   return {
     bounds: `up to ${countMax} ${what}, separated by spaces or commas`,
+    brief: `up to ${countMax} ${what}`,
     hasWords: true,
     parse(value) {
       const items = value.split(/[\s,]+/).filter((item) => item !== '');

@@ -26,37 +26,37 @@ export const REPLICATION_OPTIONS = [
     1,
     '[Zones](zones.md) that must have a write before it is acknowledged. At most `w`.',
   ),
-  row('sloppy', yesNo, true, 'Use sloppy quorums: fallback nodes serve reads and writes for unreachable replicas.'),
+  row('sloppy', yesNo, true, 'Let fallback nodes serve reads and writes for unreachable replicas.'),
   row(
     'read-leases',
     yesNo,
     true,
-    'Let a busy leader answer reads alone under a [lease](guarantees.md#read-leases). With no, every read takes R replicas. Leases are used only if all nodes agree.',
+    'Let a busy leader answer reads alone under a [lease](guarantees.md#read-leases), if all nodes agree.',
   ),
   row(
     'reconcile',
     oneOf('newest', 'siblings'),
     'newest',
-    'Effect of a `SET` without a `CONTEXT` token: `newest` replaces the value, `siblings` adds a sibling.',
+    'Whether a `SET` without a `CONTEXT` token replaces the value or adds a sibling.',
   ),
   row(
     'durability',
     oneOf('buffer', 'log', 'fsync-one', 'fsync'),
     'log',
-    'How replicas store a write before acknowledging it. `buffer` keeps it in memory. `log` appends it to a file without syncing. `fsync-one` also syncs that file on the coordinator, and `fsync` syncs it on every replica.',
+    'Where an [acknowledged write](guarantees.md#an-acknowledged-write-is-not-lost) is: in memory, in an unsynced file, synced on the coordinator, or synced on W replicas.',
   ),
   row(
     'strict',
     yesNo,
     false,
-    "Make keys strongly consistent and durable. Requests fail without a majority of a key's N replicas. `r`, `w`, `sloppy` and `durability` are ignored.",
+    'Make keys [strongly consistent](strict.md) and durable. Overrides `r`, `w`, `sloppy` and `durability`.',
   ),
   row(
     'keyspace',
     // Parsed later, once the options that supply its defaults are known.
     bytes(65536, KEYSPACE_SYNTAX),
     '',
-    'Settings for keys with a given prefix: `keyspace cart: n=3 r=2 w=2 sloppy=yes reconcile=siblings durability=log`. Omitted settings use the global options. `link=no` keeps the keys out of replication between sites.',
+    '[Settings](options.md#keyspaces) for the keys with a prefix, such as `cart: n=3 reconcile=siblings`.',
     { repeatable: true, defaultDoc: 'none' },
   ),
 ] as const;

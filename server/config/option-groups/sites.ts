@@ -21,40 +21,36 @@ const address: OptionType<string> = {
 };
 
 export const SITE_OPTIONS = [
-  row('site-name', word, '', 'Name of this cluster among linked [sites](sites.md). Must be the same on all nodes.', {
+  row('site-name', word, '', "This cluster's name among linked [sites](sites.md). Must match on all nodes.", {
     defaultDoc: 'none',
   }),
-  row('link-port', integer(0, PORT_MAX), 0, 'Port for other sites. With 0, this node only makes outgoing connections.'),
+  row('link-port', integer(0, PORT_MAX), 0, 'Port for other sites. With 0, this node only dials.'),
   row('link-bind', host, '', 'Address to listen on for other sites.', { defaultDoc: '`peer-bind`' }),
-  row('link-address', address, '', 'Address that other sites dial, if NAT, a load balancer or a proxy is in between.', {
+  row('link-address', address, '', 'Address that other sites dial, for example through NAT.', {
     mutable: true,
     defaultDoc: '`link-bind` or `announce-host`, and `link-port`',
   }),
-  row(
-    'link-secret-file',
-    file,
-    '',
-    'File with the secret that all sites share; at least 16 characters. A second line may hold another, for rotation. Reloaded when it changes.',
-    { defaultDoc: 'none' },
-  ),
+  row('link-secret-file', file, '', 'Like `cluster-secret-file`, for the secret that all sites share.', {
+    defaultDoc: 'none',
+  }),
   row(
     'link-log-bytes',
     size(64 * 1024, 2 * GB),
     64 * MB,
-    'Memory limit per link for the keys of unsent writes. Beyond it, the sites find the changes by comparing their data.',
+    'Memory per link for the keys of unsent writes. Beyond it, the sites compare their data.',
   ),
   row(
     'link-retain-bytes',
     size(0, 512 * 1024 * GB),
     0,
-    'Disk limit for deleted data that is kept for unreachable sites. Beyond it, those sites are removed. 0 means a tenth of the disk of `dir`.',
+    'Disk space for deleted data kept for unreachable sites, which are removed beyond it. 0 means a tenth of the disk.',
     { mutable: true },
   ),
   row(
     'link-channels',
     listOf('glob patterns', 64, () => undefined),
     [],
-    'Channels whose messages, if published at this node, also go to other sites.',
+    'Channels whose messages this node also publishes at other sites.',
     { mutable: true, defaultDoc: 'none' },
   ),
 ] as const;

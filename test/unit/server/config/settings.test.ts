@@ -158,6 +158,13 @@ test('the option table and the help text list the options', (t) => {
   t.true(help.includes('--request-timeout-ms'));
 });
 
+test('the help text gives exact bounds, and names pages instead of printing Markdown links', (t) => {
+  const help = helpText();
+  t.regex(help, /--sentinel-port\n.* Sentinel clients.*\n.*\n +see server\/docs\/sentinel\.md\n/);
+  t.regex(help, /--logfile\n.*\n +up to 4096 characters;/);
+  t.false(help.includes(']('));
+});
+
 test('a guard can veto a change, which leaves all options unchanged', (t) => {
   const settings = settingsOf({});
   const requested: string[] = [];
