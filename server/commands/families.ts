@@ -6,55 +6,27 @@ import { TYPE_MODULES } from '../types/table.js';
 
 /** For each `COMMAND DOCS` group: its display name, and a summary of how Cartwheel differs from Redis. */
 const FAMILIES: readonly (readonly [group: string, name: string, promise?: string])[] = [
-  [
-    'string',
-    'strings',
-    'Read-modify-write commands are atomic while all nodes can reach each other. [Concurrent increments add up](conflicts.md), so `INCREX` can exceed its bounds',
-  ],
-  ['bitmap', 'bitmaps', 'As for strings'],
+  ['string', 'strings', '`INCREX` can exceed its bounds when concurrent increments merge'],
+  ['bitmap', 'bitmaps'],
   [
     'generic',
     'keys',
-    '`SCAN` and `KEYS` [normally cover the whole cluster](#all-keys-scan-keys-randomkey-dbsize). `SORT` accepts `BY` and `GET` as a standalone Redis does, and compares strings byte by byte. Without `STORE`, `SORT` does not read its `BY` and `GET` keys atomically',
+    '`SORT` compares strings byte by byte. It accepts `BY` and `GET` as a standalone Redis does, but reads their keys atomically only with `STORE`',
   ],
-  [
-    'connection',
-    'connection',
-    '`CLIENT` [applies to one node](#commands-for-one-node), but [client ids](#client-ids) and [`CLIENT TRACKING`](#client-side-caching) work across nodes',
-  ],
+  ['connection', 'connection', '`CLIENT` mostly [applies to one node](#commands-for-one-node)'],
   [
     'server',
     'server',
-    'Most [apply to one node](#commands-for-one-node). `ACL` users, `DBSIZE`, `FLUSHDB`, `FLUSHALL`, `SWAPDB`, `REPLICAOF`, `SYNC` and `PSYNC` cover the cluster',
+    'Most [apply to one node](#commands-for-one-node). `ACL` users, `DBSIZE`, flushes, swaps, saves and replication cover the cluster',
   ],
-  [
-    'cluster',
-    'cluster',
-    'The node that coordinates a slot is shown as its master. No node sends `MOVED`. Slots are assigned and moved automatically',
-  ],
+  ['cluster', 'cluster', "A slot's coordinator is shown as its master. No node sends `MOVED`"],
   ...TYPE_MODULES.map(({ family: { group, title, differences } }) => [group, title, differences] as const),
-  [
-    'search',
-    'search',
-    '[A subset of RediSearch](search.md), with exact results across the cluster. Only in database 0, and not in transactions or scripts',
-  ],
-  [
-    'pubsub',
-    'pub/sub',
-    '[Cluster-wide](#publish-and-subscribe): subscribe and publish through any node, including on shard channels',
-  ],
-  [
-    'transactions',
-    'transactions',
-    '[Atomic](#transactions), as in Redis, unless they contain a command that covers all keys',
-  ],
-  ['scripting', 'scripting', '[Scripts](#scripts) and [functions](#functions) are atomic, like transactions'],
+  ['search', 'search', '[A subset of RediSearch](search.md)'],
+  ['pubsub', 'pub/sub', '[Cluster-wide](#publish-and-subscribe), also for shard channels'],
+  ['transactions', 'transactions', 'See [transactions](#transactions)'],
+  ['scripting', 'scripting', 'See [scripts](#scripts) and [functions](#functions)'],
   ['geo', 'geo', 'Distances that `STOREDIST` stores can differ in their last digits'],
-  [
-    'hyperloglog',
-    'hyperloglog',
-    'Values are encoded as in Redis, but `PFCOUNT` does not update the cached cardinality',
-  ],
+  ['hyperloglog', 'hyperloglog', '`PFCOUNT` does not update the cached cardinality'],
 ];
 
 /**

@@ -3,7 +3,7 @@ import type { CommandFamily, TypeEvents } from '../command-traits.js';
 export const family: CommandFamily = {
   group: 'array',
   title: 'arrays',
-  differences: '[As in Redis 8.8](#arrays). [Concurrent changes merge](conflicts.md)',
+  differences: 'See [arrays](#arrays)',
 };
 
 export const events: TypeEvents = {

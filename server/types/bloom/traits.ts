@@ -3,7 +3,7 @@ import type { CommandFamily, RedisModule } from '../command-traits.js';
 export const family: CommandFamily = {
   group: 'bf',
   title: 'Bloom filters',
-  differences: '[As in Redis 8.8](sketches.md), without `BF.DEBUG`. [Concurrent additions merge](sketches.md#merging)',
+  differences: 'See [sketches](sketches.md). `BF.DEBUG` is missing',
 };
 
 export const redisModule: RedisModule = {

@@ -3,7 +3,7 @@ import type { CommandFamily, RedisModule } from '../command-traits.js';
 export const family: CommandFamily = {
   group: 'cms',
   title: 'count-min sketches',
-  differences: '[As in Redis 8.8](sketches.md). Concurrent increments add up',
+  differences: 'See [sketches](sketches.md)',
 };
 
 export const redisModule: RedisModule = {

@@ -3,7 +3,7 @@ import type { CommandFamily, TypeEvents } from '../command-traits.js';
 export const family: CommandFamily = {
   group: 'hash',
   title: 'hashes',
-  differences: '[Concurrent changes merge](conflicts.md)',
+  differences: '',
 };
 
 export const events: TypeEvents = {

@@ -3,7 +3,7 @@ import type { CommandFamily, RedisModule, TypeEvents } from '../command-traits.j
 export const family: CommandFamily = {
   group: 'json',
   title: 'JSON',
-  differences: '[As in Redis 8.8](json.md). [Concurrent changes merge by path](conflicts.md#json-documents)',
+  differences: 'See [JSON](json.md)',
 };
 
 export const events: TypeEvents = {

@@ -3,8 +3,7 @@ import type { CommandFamily, TypeEvents } from '../command-traits.js';
 export const family: CommandFamily = {
   group: 'list',
   title: 'lists',
-  differences:
-    '[Blocked clients are served in arrival order](#blocking-commands), across all nodes. [Concurrent changes merge](conflicts.md)',
+  differences: 'See [blocking commands](#blocking-commands)',
 };
 
 export const events: TypeEvents = {

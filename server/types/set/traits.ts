@@ -3,7 +3,7 @@ import type { CommandFamily, TypeEvents } from '../command-traits.js';
 export const family: CommandFamily = {
   group: 'set',
   title: 'sets',
-  differences: '[Concurrent changes merge](conflicts.md)',
+  differences: '',
 };
 
 export const events: TypeEvents = {

@@ -3,8 +3,7 @@ import type { CommandFamily, TypeEvents } from '../command-traits.js';
 export const family: CommandFamily = {
   group: 'sorted-set',
   title: 'sorted sets',
-  differences:
-    '[Blocked clients are served in arrival order](#blocking-commands), across all nodes. [Concurrent changes merge](conflicts.md)',
+  differences: 'See [blocking commands](#blocking-commands)',
 };
 
 export const events: TypeEvents = {

@@ -3,8 +3,7 @@ import type { CommandFamily, TypeEvents } from '../command-traits.js';
 export const family: CommandFamily = {
   group: 'stream',
   title: 'streams',
-  differences:
-    '[Concurrent changes merge](conflicts.md): `XREAD` can miss entries that arrive late, but a consumer group never does',
+  differences: 'See [streams](#streams)',
 };
 
 export const events: TypeEvents = {
