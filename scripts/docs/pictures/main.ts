@@ -20,6 +20,8 @@ const HISTORY_MS = 60_000;
 /** Long, so that a busy machine does not make the nodes appear to be down. */
 const TIMEOUTS = ['--request-timeout-ms', '10000', '--peer-timeout-ms', '8000'];
 const VIEWS = ['cluster', 'load', 'top', 'keys&key=cart:42', 'queues'];
+/** The table of nodes fits, even with a node that is down. */
+const MANUAL_WIDTH = 1160;
 const WIDTHS = [375, 820, 1280];
 
 const { values: options } = parseArgs({
@@ -49,7 +51,7 @@ try {
   await shop.fill();
   void shop.work();
   await pause(HISTORY_MS);
-  const page = await openPage(browser, 'cluster', 1100, 'light');
+  const page = await openPage(browser, 'cluster', MANUAL_WIDTH, 'light');
   await screenshot(page, 'Cluster is healthy', 'well');
   void fourth.launch();
   await page
@@ -57,7 +59,8 @@ try {
     .first()
     .waitFor();
   await page.locator('.beside').screenshot({ path: join(PICTURES, 'ring.png') });
-  await page.getByText('No transfers').waitFor();
+  // The text is longer until the founders have released the partitions that have moved.
+  await page.getByText('Placement: neighbours.').waitFor();
   await founders[2].kill();
   await screenshot(page, 'kept as hints', 'node-down');
   await page.goto(addressOf('keys&type=siblings&key=cart:42'));
@@ -96,7 +99,7 @@ async function screenshotConflict(page: Page): Promise<void> {
   await page.getByRole('button', { name: 'Edit email' }).click();
   await page.getByLabel('Value', { exact: true }).fill('ada@example.com');
   await setEmail('lovelace@example.org');
-  await page.setViewportSize({ width: 1100, height: 600 });
+  await page.setViewportSize({ width: MANUAL_WIDTH, height: 600 });
   await page.getByRole('button', { name: 'Save' }).click();
   await page.getByText('Save anyway').waitFor();
   await page.screenshot({ path: join(PICTURES, 'conflict.png') });
