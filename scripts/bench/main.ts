@@ -22,6 +22,7 @@ const SUBCOMMANDS: readonly (readonly [name: string, subject: string, load: () =
 ];
 const OVERVIEW = `Usage: npm run bench -- [SUBCOMMAND] [OPTIONS] [--help]
 ${SUBCOMMANDS.map(([name, subject]) => `  ${name.padEnd(14)}${subject}`).join('\n')}
+  publish       all published figures, written into their pages
 
 Options of throughput:`;
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import type { Redis } from 'ioredis';
-import { integer, text } from '../harness/flags.js';
-import { defineScript, progress, ScriptError } from '../harness/script.js';
+import { integer, text, toggle } from '../harness/flags.js';
+import { defineScript, EXIT_TARGET_MISSED, JSON_FLAG, progress, saveJson } from '../harness/script.js';
 import { textTable } from '../harness/text-table.js';
 import { workingTree } from './apps/targets.js';
 import { inLanes, type Load } from './collections/loads.js';
@@ -16,42 +16,54 @@ const ERROR_RATE = 0.01;
 const BITS_PER_ITEM = 11.028;
 const CHUNK_BYTES = 1024 * 1024;
 const SKETCH_DEPTH = 5;
-const REQUESTS_PER_ROUND = 10_000;
 /** With the rounds that warm up every load, enough additions for each replica to have cached nearly every page. */
-const LARGE_WARM_UP = 30_000;
+const LARGE_WARM_UP_PER_MB = 300;
 const RATIO_MAX = 3;
-const [SMALL, LARGE] = ['BF.ADD, 1 MB', 'BF.ADD, 100 MB'];
-
-const LOADS: readonly (readonly [string, Load])[] = [
-  ['SADD', adding((item) => ['SADD', KEY, item])],
-  [SMALL, adding((item) => ['BF.ADD', KEY, item], filterOf(1))],
-  [LARGE, adding((item) => ['BF.ADD', KEY, item], filterOf(100), LARGE_WARM_UP)],
-  ['CMS.INCRBY, 2,000 × 5', adding((item) => ['CMS.INCRBY', KEY, item, 1], sketchOf(2_000))],
-  ['CMS.INCRBY, 200,000 × 5', adding((item) => ['CMS.INCRBY', KEY, item, 1], sketchOf(200_000))],
-];
 
 const FLAGS = {
   nodes: integer('the size of each cluster', 1, 99).or(3),
-  rounds: integer('rounds after the warm-up', 1, 99).or(5),
+  rounds: integer('rounds after the warm-up', 1, 99).or(5, 1),
+  requests: integer('additions per round').or(10_000, 500),
+  'large-mb': integer('the size of the large filter', 2, 500).or(100, 2),
   maxmemory: text('SIZE', "each node's maxmemory; the default holds the large filter").or('1gb'),
+  json: JSON_FLAG,
+  quick: toggle('smoke test: one short round, and a smaller filter'),
 };
 
 type Create = (client: Redis) => Promise<unknown>;
 
-function adding(commandFor: (item: string) => [string, ...(string | number)[]], create?: Create, warmUp = 0): Load {
-  return {
-    requestsPerRound: REQUESTS_PER_ROUND,
-    async prepare(clients) {
-      await create?.(clients[0]);
-      let sent = 0;
-      const run = (requests: number): Promise<void> =>
-        inLanes(clients, requests, (client) => {
-          const [name, ...args] = commandFor(`item:${sent++}`);
-          return client.call(name, args);
-        });
-      await run(warmUp);
-      return run;
-    },
+type Prepare = Load['prepare'];
+
+/** The mean CPU time of all nodes for one addition. */
+export interface AdditionCost {
+  readonly load: string;
+  readonly cpuUs: number;
+}
+
+function loadsOf(largeMb: number): [string, Prepare][] {
+  return [
+    ['SADD', adding((item) => ['SADD', KEY, item])],
+    ['BF.ADD, 1 MB', adding((item) => ['BF.ADD', KEY, item], filterOf(1))],
+    [
+      `BF.ADD, ${largeMb} MB`,
+      adding((item) => ['BF.ADD', KEY, item], filterOf(largeMb), largeMb * LARGE_WARM_UP_PER_MB),
+    ],
+    ['CMS.INCRBY, 2,000 × 5', adding((item) => ['CMS.INCRBY', KEY, item, 1], sketchOf(2_000))],
+    ['CMS.INCRBY, 200,000 × 5', adding((item) => ['CMS.INCRBY', KEY, item, 1], sketchOf(200_000))],
+  ];
+}
+
+function adding(commandFor: (item: string) => [string, ...(string | number)[]], create?: Create, warmUp = 0): Prepare {
+  return async (clients) => {
+    await create?.(clients[0]);
+    let sent = 0;
+    const run = (requests: number): Promise<void> =>
+      inLanes(clients, requests, (client) => {
+        const [name, ...args] = commandFor(`item:${sent++}`);
+        return client.call(name, args);
+      });
+    await run(warmUp);
+    return run;
   };
 }
 
@@ -80,29 +92,33 @@ function mean(values: readonly number[]): number {
 }
 
 function report(all: readonly Series[]): void {
-  const cpuUsOf = (name: string): number => mean(all.find(({ load }) => load === name)?.cpuUs ?? []);
+  const [setUs, smallUs, largeUs] = all.map(({ cpuUs }) => mean(cpuUs));
   const rows = all.map(({ load, cpuUs, bytes }) => [
     load,
     mean(cpuUs).toFixed(0),
-    (mean(cpuUs) / cpuUsOf('SADD')).toFixed(2),
+    (mean(cpuUs) / setUs).toFixed(2),
     mean(bytes).toFixed(0),
     cpuUs.map((us) => us.toFixed(0)).join(' '),
   ]);
   console.log(textTable(['per request', 'CPU µs of all nodes', '÷ SADD', 'loopback bytes', 'each round'], rows));
-  const ratio = cpuUsOf(LARGE) / cpuUsOf(SMALL);
-  const verdict = `The large filter takes ${ratio.toFixed(2)} times the CPU time of the small one (at most ${RATIO_MAX}).`;
-  if (ratio > RATIO_MAX) throw new ScriptError(verdict);
-  console.log(verdict);
+  const ratio = largeUs / smallUs;
+  console.log(`The large filter takes ${ratio.toFixed(2)} times the CPU time of the small one (at most ${RATIO_MAX}).`);
+  if (ratio > RATIO_MAX) process.exitCode = EXIT_TARGET_MISSED;
 }
 
-export const script = defineScript(FLAGS, async ({ nodes, rounds, maxmemory }) => {
+export const script = defineScript(FLAGS, async ({ nodes, rounds, requests, 'large-mb': largeMb, maxmemory, json }) => {
   const all: Series[] = [];
-  for (const load of LOADS) {
-    progress(load[0]);
+  for (const [name, prepare] of loadsOf(largeMb)) {
+    progress(name);
+    const load = [name, { requestsPerRound: requests, prepare }] as const;
     const [series] = await prepareSeries(workingTree(['--maxmemory', maxmemory]), nodes, [load]);
     await measureRounds([series], rounds);
     await series.stop();
     all.push(series);
   }
   report(all);
+  saveJson(
+    json,
+    all.map(({ load, cpuUs }): AdditionCost => ({ load, cpuUs: mean(cpuUs) })),
+  );
 });

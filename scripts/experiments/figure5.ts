@@ -9,7 +9,7 @@ import { quorumText, startCluster } from './cluster.js';
 import { Clients, LatencyStats, msText, runLoad, type ScheduledRequest, SHOWN_HEADER, warmUp } from './open-loop.js';
 import type { Plan } from './plan.js';
 import { KEYS, keyAt, writeOf } from './requests.js';
-import type { Result } from './result.js';
+import type { Figures, Result } from './result.js';
 
 const NODES = 3;
 const QUORUM = { n: 3, r: 2, w: 2 };
@@ -83,7 +83,7 @@ export async function figure5({ seconds, rate }: Plan): Promise<Result> {
   }
   clients.close();
   await cluster.stop();
-  return { report: reportOf(lines, rate), chart: chartOf(lines, rate), violations: [] };
+  return { report: reportOf(lines, rate), figures: figuresOf(lines), chart: chartOf(lines, rate), violations: [] };
 }
 
 function reportOf(lines: readonly Series[], rate: number): string {
@@ -115,6 +115,13 @@ function ratioText(lines: readonly Series[], other: number): string {
 
 function worst(windows: readonly LatencyStats[]): number {
   return Math.max(...windows.map((window) => window.percentileMs(99.9)));
+}
+
+function figuresOf(lines: readonly Series[]): Figures {
+  return {
+    header: ['`durability`', 'mean', 'p99.9'],
+    rows: lines.map(({ durability, all }) => [`\`${durability}\``, all.averageMs, all.percentileMs(99.9)]),
+  };
 }
 
 function chartOf(lines: readonly Series[], rate: number): Chart {

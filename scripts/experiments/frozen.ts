@@ -13,7 +13,7 @@ import { quorumText, startCluster } from './cluster.js';
 import { Clients, LatencyStats, runLoad, type ScheduledRequest, SHOWN_HEADER, warmUp } from './open-loop.js';
 import type { Plan } from './plan.js';
 import { KEYS, keyAt, readOf, writeOf } from './requests.js';
-import type { Result } from './result.js';
+import type { Figures, Result } from './result.js';
 
 const NODES = 5;
 const CLIENTS_AT = 2;
@@ -64,7 +64,13 @@ export async function frozen({ seconds, rate }: Plan): Promise<Result> {
   const hedged = await Promise.all(['hedged_reads', 'hedged_puts'].map((name) => sumOfInfo(clientPorts, name)));
   clients.close();
   await cluster.stop();
-  return { report: reportOf([baseline, freezes], hedged, rate), chart: chartOf([baseline, freezes]), violations: [] };
+  const settings = [baseline, freezes];
+  return {
+    report: reportOf(settings, hedged, rate),
+    figures: figuresOf(settings),
+    chart: chartOf(settings),
+    violations: [],
+  };
 }
 
 function settingOf(name: string): Setting {
@@ -106,6 +112,18 @@ function reportOf(settings: readonly Setting[], [reads, puts]: readonly number[]
     '',
     `Hedged reads: ${reads}; hedged puts: ${puts}.`,
   ].join('\n');
+}
+
+function figuresOf(settings: readonly Setting[]): Figures {
+  return {
+    header: ['pauses', 'count', 'p99.9 read', 'p99.9 write'],
+    rows: settings.map(({ name, freezes, reads, writes }) => [
+      name,
+      freezes,
+      reads.percentileMs(99.9),
+      writes.percentileMs(99.9),
+    ]),
+  };
 }
 
 function chartOf(settings: readonly Setting[]): Chart {

@@ -6,7 +6,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { renderSvg } from '../harness/chart.js';
-import { defineScript, progress } from '../harness/script.js';
+import { defineScript, progress, saveJson } from '../harness/script.js';
 import { figure5 } from './figure5.js';
 import { frozen } from './frozen.js';
 import { type ExperimentName, FLAGS, namesOf, type Plan } from './plan.js';
@@ -28,9 +28,11 @@ const RUN: Readonly<Record<ExperimentName, (plan: Plan) => Promise<Result>>> = {
 async function run(plan: Plan): Promise<void> {
   const names = namesOf(plan);
   mkdirSync(plan.out, { recursive: true });
+  const results: Partial<Record<ExperimentName, Result>> = {};
   for (const name of names) {
     progress(name);
-    const { report, chart, violations } = await RUN[name](plan);
+    results[name] = await RUN[name](plan);
+    const { report, chart, violations } = results[name];
     console.log(`${report}\n`);
     const file = join(plan.out, name);
     writeFileSync(`${file}.txt`, `${report}\n`);
@@ -41,6 +43,7 @@ async function run(plan: Plan): Promise<void> {
       process.exitCode = 1;
     }
   }
+  saveJson(plan.json, results);
 }
 
 await defineScript(FLAGS, run)('Usage: npm run experiments -- X … [OPTIONS]', process.argv.slice(2));

@@ -1,5 +1,6 @@
 /** Which experiments to run, read from the command line. */
 import { decimal, oneOf, text, UsageError, type Values } from '../harness/flags.js';
+import { JSON_FLAG } from '../harness/script.js';
 
 export const EXPERIMENTS = ['figure5', 'table2', 'versions', 'quorums', 'frozen', 'sinfonia'] as const;
 export type ExperimentName = (typeof EXPERIMENTS)[number];
@@ -17,6 +18,7 @@ export const FLAGS = {
   seconds: decimal('how long each setting is measured', 0.5, 86_400).or(8),
   rate: decimal('requests per second, reads and writes combined', 1, 1_000_000).or(800),
   out: text('FOLDER', 'directory for tables and charts').or('experiments'),
+  json: JSON_FLAG,
 };
 
 export type Plan = Values<typeof FLAGS>;

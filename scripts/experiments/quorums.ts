@@ -8,7 +8,7 @@ import { type Quorum, quorumText, startCluster } from './cluster.js';
 import { Clients, LatencyStats, msText, runLoad, type ScheduledRequest, warmUp } from './open-loop.js';
 import type { Plan } from './plan.js';
 import { KEYS, keyAt, readOf, writeOf } from './requests.js';
-import type { Result } from './result.js';
+import type { Figures, Result } from './result.js';
 
 const NODES = 5;
 const CONNECTIONS = 8;
@@ -65,7 +65,7 @@ export async function quorums({ seconds, rate }: Plan): Promise<Result> {
   const violations = outcomes
     .filter(({ quorum, stale }) => stale > 0 && quorum.r + quorum.w > quorum.n)
     .map(({ quorum, stale }) => `${quorumText(quorum)}: ${stale} reads missed a write that was acknowledged`);
-  return { report: reportOf(outcomes, rate), chart: chartOf(outcomes), violations };
+  return { report: reportOf(outcomes, rate), figures: figuresOf(outcomes), chart: chartOf(outcomes), violations };
 }
 
 /** Returns the prefix of the keyspace with the given N, R and W. */
@@ -116,6 +116,20 @@ function reportOf(outcomes: readonly Outcome[], rate: number): string {
     'acknowledged write, else the command fails. The paper names (3,2,2) as the usual choice, and R = 1 with W = N for services',
     'that read much and write little ("read engine", section 6); it has no figures for the others.',
   ].join('\n');
+}
+
+function figuresOf(outcomes: readonly Outcome[]): Figures {
+  return {
+    header: ['(N,R,W)', 'mean read', 'mean write', 'p99.9 read', 'p99.9 write', 'probes', 'stale', 'errors'],
+    rows: outcomes.map(({ quorum, reads, writes, probes, stale, withNodeDown }) => [
+      quorumText(quorum),
+      ...[reads, writes].map((stats) => stats.averageMs),
+      ...[reads, writes].map((stats) => stats.percentileMs(99.9)),
+      probes,
+      stale,
+      withNodeDown.errors,
+    ]),
+  };
 }
 
 function chartOf(outcomes: readonly Outcome[]): Chart {

@@ -8,7 +8,7 @@ import { barChart, type Chart } from '../harness/chart.js';
 import { textTable } from '../harness/text-table.js';
 import { measureTimes } from './measured-times.js';
 import type { Plan } from './plan.js';
-import type { Result } from './result.js';
+import type { Figures, Result } from './result.js';
 import type { ServiceTimes } from './service-times.js';
 import { type SimulatedOutcome, simulateLoad } from './simulated-load.js';
 
@@ -38,7 +38,7 @@ export async function sinfonia({ seconds }: Plan): Promise<Result> {
   }
   const failed = rows.reduce((sum, { random, same }) => sum + random.failed + same.failed, 0);
   const violations = failed === 0 ? [] : [`${failed} transactions failed although no faults were injected`];
-  return { report: reportOf(times, rows), chart: chartOf(rows), violations };
+  return { report: reportOf(times, rows), figures: figuresOf(rows), chart: chartOf(rows), violations };
 }
 
 function reportOf(times: ServiceTimes, rows: readonly Row[]): string {
@@ -84,6 +84,16 @@ function timesTable({ origin, leader, replica }: ServiceTimes): string {
       ['other replica, per leader', us(replica.part), us(replica.key), ''],
     ],
   );
+}
+
+function figuresOf(rows: readonly Row[]): Figures {
+  return {
+    header: ['leaders per transaction', ...rows.map(({ leaders }) => `${leaders}`)],
+    rows: [
+      ['transactions per second, with random leaders', ...rows.map(({ random }) => random.rate)],
+      ['the same, always with the same leaders', ...rows.map(({ same }) => same.rate)],
+    ],
+  };
 }
 
 function chartOf(rows: readonly Row[]): Chart {

@@ -11,7 +11,7 @@ import { quorumText, startCluster } from './cluster.js';
 import { Clients, LatencyStats, msText, runLoad, warmUp } from './open-loop.js';
 import type { Plan } from './plan.js';
 import { KEYS, keyAt, readOf, writeOf } from './requests.js';
-import type { Result } from './result.js';
+import type { Figures, Result } from './result.js';
 
 /** Greater than N, so that a randomly chosen node is often not a replica of the key. */
 const NODES = 5;
@@ -60,7 +60,8 @@ export async function table2({ seconds, rate }: Plan): Promise<Result> {
   );
   clients.close();
   await cluster.stop();
-  return { report: reportOf([server, client], rate), chart: chartOf([server, client]), violations: [] };
+  const routings = [server, client];
+  return { report: reportOf(routings, rate), figures: figuresOf(routings), chart: chartOf(routings), violations: [] };
 }
 
 /** Returns the port of each slot's master according to `CLUSTER SLOTS`. */
@@ -93,6 +94,16 @@ function reportOf(routings: readonly Routing[], rate: number): string {
 
 function measured(reads: LatencyStats, writes: LatencyStats): number[] {
   return [reads.percentileMs(99.9), writes.percentileMs(99.9), reads.averageMs, writes.averageMs];
+}
+
+function figuresOf(routings: readonly Routing[]): Figures {
+  return {
+    header: ['coordination', 'p99.9 read', 'p99.9 write', 'mean read', 'mean write'],
+    rows: routings.flatMap(({ name, reads, writes, paper }): Figures['rows'] => [
+      [name, ...measured(reads, writes)],
+      [`${name}, paper`, ...paper],
+    ]),
+  };
 }
 
 function chartOf(routings: readonly Routing[]): Chart {

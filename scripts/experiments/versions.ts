@@ -9,7 +9,7 @@ import { textTable } from '../harness/text-table.js';
 import { addItem, readCart } from './cart.js';
 import { quorumText, startCluster } from './cluster.js';
 import type { Plan } from './plan.js';
-import type { Result } from './result.js';
+import type { Figures, Result } from './result.js';
 
 const NODES = 3;
 const QUORUM = { n: 3, r: 2, w: 2 };
@@ -53,7 +53,7 @@ export async function versions({ seconds, rate }: Plan): Promise<Result> {
   const violations = outcomes.flatMap(({ name, lost }) =>
     lost > 0 ? [`${name}: ${lost} items that were written are gone`] : [],
   );
-  return { report: reportOf(outcomes), chart: chartOf(outcomes), violations };
+  return { report: reportOf(outcomes), figures: figuresOf(outcomes), chart: chartOf(outcomes), violations };
 }
 
 /** Runs the shopping workload, then checks that every acknowledged item is still in its cart. */
@@ -140,6 +140,13 @@ function reportOf(outcomes: readonly Outcome[]): string {
     "Versions come from concurrent writers alone: nothing fails here. The paper's figures are of the shopping cart in 24 hours; it finds",
     'that more versions come from more concurrent writers, mostly robots, and not from failures. Nothing that was written is lost.',
   ].join('\n');
+}
+
+function figuresOf(outcomes: readonly Outcome[]): Figures {
+  return {
+    header: ['% of reads, by versions', ...CLASSES],
+    rows: [...outcomes.map(({ name, seen }) => [name, ...shares(seen)] as const), ['paper', ...PAPER]],
+  };
 }
 
 function chartOf(outcomes: readonly Outcome[]): Chart {

@@ -1,12 +1,18 @@
 /** What all measuring scripts share: help, error reports, progress messages and the exit. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { type Flags, flagsHelp, readFlags, UsageError, type Values } from './flags.js';
+import { type Flags, flagsHelp, readFlags, text, UsageError, type Values } from './flags.js';
 import { HELP } from './processes/command-line.js';
 import { NodeEnded } from './processes/node-process.js';
 
 /** A failure that its message explains without a stack trace. */
 export class ScriptError extends Error {}
+
+/** The exit code of a measurement that is complete and correct, but misses a target for speed or memory. */
+export const EXIT_TARGET_MISSED = 2;
+
+/** The path for `saveJson`. */
+export const JSON_FLAG = text('FILE', 'also write the results to a file');
 
 /** Runs with these arguments, and exits, which stops all servers. `heading` precedes the flags in the help text. */
 export type Script = (heading: string, args: readonly string[]) => Promise<never>;
@@ -30,8 +36,8 @@ export function defineScript<F extends Flags>(flags: F, run: (values: Values<F>)
   };
 }
 
-export function progress(text: string): void {
-  console.error(`… ${process.uptime().toFixed(0).padStart(4)} s  ${text}`);
+export function progress(message: string): void {
+  console.error(`… ${process.uptime().toFixed(0).padStart(4)} s  ${message}`);
 }
 
 /** Does nothing without a path. */

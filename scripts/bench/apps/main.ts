@@ -3,13 +3,13 @@
  * speed.
  */
 
-import { integer, oneOf, someOf, text, UsageError, ValueFlag, type Values } from '../../harness/flags.js';
-import { defineScript, saveJson } from '../../harness/script.js';
+import { integer, oneOf, someOf, text, toggle, UsageError, ValueFlag, type Values } from '../../harness/flags.js';
+import { defineScript, JSON_FLAG, saveJson } from '../../harness/script.js';
 import type { Outcome } from './application-run.js';
 import { APPLICATIONS } from './applications.js';
 import { CLIENTS, type ClientName } from './programs/life.js';
 import { hasPassed, LEGEND, type Result, resultTable } from './report.js';
-import { baseline, Lineup, REDIS, workingTree } from './targets.js';
+import { baseline, Lineup, REDIS, withoutClaims, workingTree } from './targets.js';
 
 const NAMES = APPLICATIONS.map(({ name }) => name);
 const NODES_MAX = 16;
@@ -20,13 +20,14 @@ const FLAGS = {
   backlog: integer('jobs or requests in the backlog; the burst is a tenth of that', 1, 1_000_000).or(20_000),
   rounds: integer('runs per application, alternating between the servers; medians are shown', 1, 100).or(1),
   compare: text('REV', 'also run this git revision, or the built checkout in this directory').repeated(),
+  'without-claims': toggle('also run a copy of the working tree that claims no prefixes'),
   client: oneOf(
     'what the Node.js applications import; with cartwheel, only the working tree uses cartwheel/ioredis, and the others ioredis',
     CLIENTS,
   ).or('default'),
   option: new ValueFlag('NAME=VALUE', 'an option for the nodes of the working tree only', nodeArgsOf).repeated(),
   'stall-seconds': integer('end a run that makes no progress for this long', 1, 3600).or(60),
-  json: text('FILE', 'also write the results to a file'),
+  json: JSON_FLAG,
 };
 
 function nodeArgsOf(option: string): string[] {
@@ -37,6 +38,7 @@ function nodeArgsOf(option: string): string[] {
 async function run(options: Values<typeof FLAGS>): Promise<void> {
   const targets = [REDIS];
   for (const source of options.compare) targets.push(await baseline(source));
+  if (options['without-claims']) targets.push(withoutClaims());
   targets.push({ ...workingTree(options.option.flat()), client: options.client });
   const applications = APPLICATIONS.filter(({ name }) => options.only.includes(name));
   const client: ClientName = options.client === 'default' ? 'default' : 'ioredis';

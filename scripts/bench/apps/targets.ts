@@ -1,9 +1,10 @@
 /** The servers that the applications run on: Redis, and clusters of this tree and of other builds. */
 
 import assert from 'node:assert';
-import { existsSync } from 'node:fs';
-import { basename, join, resolve } from 'node:path';
+import { cpSync, existsSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
 import { Cluster, scratchDir, startRedis } from '../../harness/processes/launcher.js';
+import { NODE_PROGRAM } from '../../harness/processes/node-start.js';
 import { infoFields, sendCommand } from '../../harness/processes/send-command.js';
 import { waitUntil } from '../../harness/processes/wait.js';
 import { waitForIdle } from '../../harness/processes/wait-for-idle.js';
@@ -17,6 +18,7 @@ import type { ClientName } from './programs/life.js';
 
 const READY_MS = 120_000;
 const BUNDLE = 'dist/program/main.js';
+const MAY_CLAIM = 'get mayClaim() {';
 
 /** The share of a core below which a server counts as quiet. */
 const QUIET_SHARE = 0.05;
@@ -58,6 +60,22 @@ export async function baseline(source: string, nodeArgs: readonly string[] = [])
   const program = join(dir, BUNDLE);
   if (!existsSync(program)) throw new ScriptError(`--compare: ${source} has no ${BUNDLE}`);
   return { name, isBaseline: true, start: (count) => startCluster(count, nodeArgs, program) };
+}
+
+/** The server has no option that turns prefix claims off, so this patches a copy of the bundle. */
+export function withoutClaims(): Target {
+  const [dir, root] = [scratchDir(), resolve(NODE_PROGRAM, '../../..')];
+  const program = join(dir, BUNDLE);
+  cpSync(dirname(NODE_PROGRAM), dirname(program), { recursive: true });
+  for (const name of ['package.json', 'node_modules']) symlinkSync(join(root, name), join(dir, name));
+  const claimants = readdirSync(dirname(program))
+    .filter((name) => name.endsWith('.js'))
+    .map((name) => join(dirname(program), name))
+    .filter((path) => readFileSync(path, 'utf8').includes(MAY_CLAIM));
+  if (claimants.length === 0) throw new ScriptError(`--without-claims: the bundle has no '${MAY_CLAIM}'`);
+  for (const path of claimants)
+    writeFileSync(path, readFileSync(path, 'utf8').replaceAll(MAY_CLAIM, `${MAY_CLAIM} return false;`));
+  return { name: 'without claims', isBaseline: true, start: (count) => startCluster(count, [], program) };
 }
 
 async function startCluster(count: number, nodeArgs: readonly string[], program?: string): Promise<Running> {

@@ -1,5 +1,6 @@
 /** Command-line options of the growth benchmark. */
 import { decimal, integer, someOf, text, toggle, UsageError, type Values } from '../../harness/flags.js';
+import { JSON_FLAG } from '../../harness/script.js';
 import { quorum } from '../profile/plan.js';
 import { AXIS_NAMES, type Axis, type AxisName, axisUpTo, DEFAULT_MAX } from './axes.js';
 import { KIND_NAMES, ROW_NAMES } from './large-key-cases.js';
@@ -23,7 +24,7 @@ export const FLAGS = {
   sizes: integer('for collections: elements of the large key', 1000, 100_000_000).list().or(SIZES, [SIZES[0]]),
   rows: someOf('for collections: operations', ROW_NAMES),
   kinds: someOf('for collections: types', KIND_NAMES),
-  json: text('FILE', 'also write the results to a file'),
+  json: JSON_FLAG,
   quick: toggle('smoke test: short runs of the first steps'),
 };
 

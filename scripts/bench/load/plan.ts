@@ -12,6 +12,7 @@ import {
 } from '../../harness/flags.js';
 import type { Address } from '../../harness/load/connections.js';
 import { REFERENCE_SYSTEMS } from '../../harness/processes/reference-systems.js';
+import { JSON_FLAG } from '../../harness/script.js';
 import { SCENARIOS } from './scenarios.js';
 import { COMMANDS } from './traffic.js';
 
@@ -34,6 +35,7 @@ export const FLAGS = {
   'warm-up': decimal('warm-up time in seconds', 0, 3600).or(3, 0.5),
   fill: toggle('write every key first'),
   out: text('FOLDER', 'directory for NAME.hlog and percentiles.svg').or('load'),
+  json: JSON_FLAG,
   quick: toggle('smoke test: two-second runs with few keys'),
 };
 
@@ -49,7 +51,15 @@ export function optionsOf(values: Values<typeof FLAGS>) {
   const commands = values.commands ?? (compare && getShare === undefined ? COMMANDS : undefined);
   const mix = { keys: values.keys, valueBytes: values['value-bytes'], getShare: getShare ?? 0.5, commands };
   const traffic = { connections, mix, rate, arrivals, warmUpSeconds: values['warm-up'], seconds, fill };
-  return { targets, isComparison: compare, only: values.only, durability: values.durability, traffic, dir: values.out };
+  return {
+    targets,
+    isComparison: compare,
+    only: values.only,
+    durability: values.durability,
+    traffic,
+    dir: values.out,
+    json: values.json,
+  };
 }
 
 /** Parses a target such as `ours=7001,10.0.0.2:7002`. The name must be usable as a file name. */

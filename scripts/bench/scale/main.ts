@@ -1,7 +1,7 @@
 /** `npm run bench -- scale`: whether a cluster serves more requests when it gets more machines. Needs Linux. */
 
 import { decimal, integer, someOf, text, toggle, UsageError, type Values } from '../../harness/flags.js';
-import { defineScript, progress } from '../../harness/script.js';
+import { defineScript, JSON_FLAG, progress, saveJson } from '../../harness/script.js';
 import type { Servers } from '../apps/application-run.js';
 import { baseline, workingTree } from '../apps/targets.js';
 import { rotated } from '../throughput/rounds.js';
@@ -21,6 +21,7 @@ const FLAGS = {
   'warm-up': decimal('seconds of unmeasured load on each Cartwheel cluster, per node', 0, 60).or(6),
   valkey: toggle(`also measure Valkey Cluster with aware clients, for sizes of ${REPLICATED_SIZE_MIN} or more`),
   compare: text('REV', 'also measure this git revision, or the built checkout in this directory'),
+  json: JSON_FLAG,
 };
 type Options = Values<typeof FLAGS>;
 
@@ -94,6 +95,7 @@ async function run(options: Options): Promise<void> {
   await runRounds(all, options.rounds);
   const tables = systems.map(({ name }, at) => scaleTable(all, name, at === 0 ? revision?.name : undefined));
   console.log(`\n${[...tables, LEGEND].join('\n\n')}`);
+  saveJson(options.json, all);
 }
 
 export const script = defineScript(FLAGS, run);

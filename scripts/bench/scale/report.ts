@@ -60,9 +60,14 @@ export function scaleTable(all: readonly Series[], system: string, baseline?: st
   return textTable([system, ...columns.map(({ heading }) => heading)], rows);
 }
 
+/** Requests per second, if each of `size` nodes had a core to itself. */
+export function capacityOf(size: number, cpuUs: number): number {
+  return (size * US_PER_SECOND) / cpuUs;
+}
+
 function capacityText(size: number, cpuUs: number | undefined): string {
   if (cpuUs === undefined) return MISSING;
-  return `${Math.round((size * US_PER_SECOND) / cpuUs).toLocaleString('en-US')} (${cpuUs.toFixed(1)})`;
+  return `${Math.round(capacityOf(size, cpuUs)).toLocaleString('en-US')} (${cpuUs.toFixed(1)})`;
 }
 
 function ratioText(dividend: number | undefined, divisor: number | undefined): string {

@@ -1,6 +1,6 @@
 /** `npm run bench -- search`: indexing, memory and queries by cluster size and data size, and the cost of a write. */
 import { integer, someOf, text } from '../../harness/flags.js';
-import { defineScript, progress, ScriptError } from '../../harness/script.js';
+import { defineScript, EXIT_TARGET_MISSED, JSON_FLAG, progress, saveJson } from '../../harness/script.js';
 import { workingTree } from '../apps/targets.js';
 import { productsOf } from './catalogue.js';
 import { measureSearch, type SearchRun } from './queries.js';
@@ -15,33 +15,40 @@ const FLAGS = {
   queries: integer('measured queries of each kind').or(100),
   rounds: integer('rounds of writes after the warm-up', 1, 99).or(5),
   maxmemory: text('SIZE', "each node's maxmemory").or('1gb'),
+  json: JSON_FLAG,
 };
+
+export interface SearchResults {
+  readonly queries: SearchRun[];
+  readonly writes: WriteRun[];
+}
 
 export const script = defineScript(FLAGS, async (flags) => {
   const target = workingTree(['--maxmemory', flags.maxmemory]);
   const reports: Report[] = [];
+  const results: SearchResults = { queries: [], writes: [] };
   if (flags.only.includes('queries')) {
     const catalogues = flags.documents.map((size) => productsOf(size, flags.dimensions));
-    const runs: SearchRun[] = [];
     for (const nodes of flags.nodes) {
       for (const products of catalogues) {
         progress(`${products.length} documents on ${nodes} node(s)`);
         const cluster = await target.start(nodes);
-        runs.push(await measureSearch(cluster, products, flags.queries));
+        results.queries.push(await measureSearch(cluster, products, flags.queries));
         await cluster.stop();
       }
     }
-    reports.push(searchReport(runs));
+    reports.push(searchReport(results.queries));
   }
   if (flags.only.includes('writes')) {
-    const runs: WriteRun[] = [];
     for (const nodes of flags.nodes) {
       progress(`writes on ${nodes} node(s)`);
-      runs.push(...(await measureWrites(target, nodes, flags.rounds)));
+      results.writes.push(...(await measureWrites(target, nodes, flags.rounds)));
     }
-    reports.push(writeReport(runs));
+    reports.push(writeReport(results.writes));
   }
   console.log(reports.map((report) => report.text).join('\n\n'));
   const problems = reports.flatMap((report) => report.problems);
-  if (problems.length > 0) throw new ScriptError(problems.join('\n'));
+  for (const problem of problems) console.error(problem);
+  if (problems.length > 0) process.exitCode = EXIT_TARGET_MISSED;
+  saveJson(flags.json, results);
 });

@@ -35,7 +35,7 @@ export interface SearchRun {
   readonly indexingMs: number;
   /** The sum over all nodes. */
   readonly indexBytes: number;
-  readonly queries: ReadonlyMap<string, Timing>;
+  readonly queries: Readonly<Record<string, Timing>>;
   /** What `tag, 1%` takes with `SCAN` and pipelined `HGET`. */
   readonly scanMs: number;
 }
@@ -62,9 +62,9 @@ export async function measureSearch(
     await quiet();
     const indexBytes = await sumOf(ports, 'search_used_memory_indexes');
     await ask(clients, pids, products, QUERIES['one tag'], WARM_UP_ROUNDS);
-    const queries = new Map<string, Timing>();
+    const queries: Record<string, Timing> = {};
     for (const [name, questions] of Object.entries(QUERIES))
-      queries.set(name, await ask(clients, pids, products, questions, rounds));
+      queries[name] = await ask(clients, pids, products, questions, rounds);
     const scanMs = await timed(() => scan(clients[0], products));
     return { nodes: ports.length, documents: products.length, indexingMs, indexBytes, queries, scanMs };
   } finally {

@@ -14,7 +14,7 @@ export interface Report {
 }
 
 export function searchReport(runs: readonly SearchRun[]): Report {
-  const names = [...runs[0].queries.keys()];
+  const names = Object.keys(runs[0].queries);
   const sizeOf = ({ nodes, documents }: SearchRun): string[] => [`${nodes}`, `${documents}`];
   const building = runs.map((run) => [
     ...sizeOf(run),
@@ -24,7 +24,7 @@ export function searchReport(runs: readonly SearchRun[]): Report {
   ]);
   const asking = runs.map((run) => [
     ...sizeOf(run),
-    ...[...run.queries.values()].map(({ medianMs, slowestMs, cpuMs }) =>
+    ...Object.values(run.queries).map(({ medianMs, slowestMs, cpuMs }) =>
       [medianMs, slowestMs, cpuMs].map((ms) => ms.toFixed(1)).join(' / '),
     ),
   ]);
@@ -43,7 +43,7 @@ function growthOf(small: SearchRun, large: SearchRun): Report {
   const costsOf = ({ indexingMs, indexBytes, queries }: SearchRun): [string, number][] => [
     ['indexing', indexingMs],
     ['memory', indexBytes],
-    ...Array.from(queries, ([name, { medianMs }]): [string, number] => [name, medianMs]),
+    ...Object.entries(queries).map(([name, { medianMs }]): [string, number] => [name, medianMs]),
   ];
   const before = costsOf(small);
   const factors = costsOf(large).map(([name, cost], at) => ({ name, factor: cost / before[at][1] }));

@@ -1,4 +1,4 @@
-/** `npm run bench:sites`: measures two linked sites against their targets (server/docs/benchmarks.md). */
+/** `npm run bench:sites`: measures two linked sites against their targets (see `../README.md`). */
 
 import { cpus } from 'node:os';
 import { ROUND_TRIP_MS } from '../../harness/processes/remote-site.js';

@@ -25,10 +25,24 @@ export interface LargeData {
   readonly restores: boolean;
 }
 
+export interface LargeDataResult {
+  readonly keys: number;
+  readonly collectionMb: number;
+  /** Whether nothing was missed. */
+  readonly isComplete: boolean;
+  /** The highest RSS of any node. */
+  readonly peakMb: number;
+  readonly allowedMb: number;
+}
+
 type Entries = [stream: string, entries: [id: string, fields: string[]][]][] | null;
 
-/** Returns whether nothing was missed and every node stayed within its memory. */
-export async function runLargeData({ keys, collectionMb, elementBytes, restores }: LargeData): Promise<boolean> {
+export async function runLargeData({
+  keys,
+  collectionMb,
+  elementBytes,
+  restores,
+}: LargeData): Promise<LargeDataResult> {
   const cluster = await SizedCluster.start();
   const count = Math.ceil((collectionMb * 1e6) / elementBytes);
   let peakMb = 0;
@@ -74,7 +88,7 @@ export async function runLargeData({ keys, collectionMb, elementBytes, restores 
   }
   await cluster.stop();
   console.log(`highest RSS ${peakMb} MB, allowed ${ALLOWED_MB} MB`);
-  return isComplete && peakMb <= ALLOWED_MB;
+  return { keys, collectionMb, isComplete, peakMb, allowedMb: ALLOWED_MB };
 }
 
 async function fillCollections(cluster: SizedCluster, count: number, elementBytes: number): Promise<void> {

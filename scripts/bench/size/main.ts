@@ -1,9 +1,7 @@
-/**
- * `npm run bench:size`: checks that cost depends on neither the size nor the age of the data. Exits with 1 if it does.
- */
+/** `npm run bench:size`: checks that cost depends on neither the size nor the age of the data. */
 
 import { integer, text, UsageError } from '../../harness/flags.js';
-import { defineScript } from '../../harness/script.js';
+import { defineScript, EXIT_TARGET_MISSED, ScriptError, saveJson } from '../../harness/script.js';
 import { runLargeData } from './large-data.js';
 import { runRestart } from './restart.js';
 import { runSoak } from './soak.js';
@@ -22,15 +20,25 @@ const FLAGS = {
   minutes: integer('soak: the duration').or(30),
   percent: integer('soak: the share of the measured capacity').or(50),
   rate: integer('soak: rounds per second, instead of --percent'),
+  json: text('FILE', 'large and restore: also write the results to a file'),
 };
 
-export const script = defineScript(FLAGS, async ({ operands, keys, mb, bytes, minutes, percent, rate }) => {
+export const script = defineScript(FLAGS, async ({ operands, keys, mb, bytes, minutes, percent, rate, json }) => {
+  const large = async (restores: boolean): Promise<void> => {
+    const result = await runLargeData({ keys, collectionMb: mb, elementBytes: bytes, restores });
+    if (!result.isComplete) throw new ScriptError('Some of the data is missing.');
+    if (result.peakMb > result.allowedMb) process.exitCode = EXIT_TARGET_MISSED;
+    saveJson(json, result);
+  };
+  const check = (isMet: boolean): void => {
+    process.exitCode = isMet ? 0 : 1;
+  };
   const run = new Map([
-    ['large', () => runLargeData({ keys, collectionMb: mb, elementBytes: bytes, restores: false })],
-    ['restore', () => runLargeData({ keys, collectionMb: mb, elementBytes: bytes, restores: true })],
-    ['restart', () => runRestart(keys)],
-    ['soak', () => runSoak(minutes, (capacity) => rate ?? (capacity * percent) / 100)],
+    ['large', () => large(false)],
+    ['restore', () => large(true)],
+    ['restart', () => runRestart(keys).then(check)],
+    ['soak', () => runSoak(minutes, (capacity) => rate ?? (capacity * percent) / 100).then(check)],
   ]).get(operands.join(' '));
   if (run === undefined) throw new UsageError('expected one scenario');
-  process.exitCode = (await run()) ? 0 : 1;
+  await run();
 });

@@ -15,8 +15,8 @@ import { type ClusterConfig, IDLE_BYTES_MAX, LOADED_BYTES_MAX, warmUpLoads } fro
 import { type MemoryResult, memoryTable, type Result, ratioOf, resultTable } from './report.js';
 import { type BuiltRevision, buildRevision } from './revision.js';
 import { runRounds, type TestRuns, warmUp } from './rounds.js';
-import { strictTable } from './strict.js';
-import { systemsTable } from './systems.js';
+import { measureStrict, strictTable } from './strict.js';
+import { measureSystems, systemsTable } from './systems.js';
 
 /**
  * Before the measurement all keys must exist, and V8 must have compiled most of the code, as in a server that has run
@@ -70,8 +70,12 @@ function resultOf(contender: string, { load, test, runs }: TestRuns): Result {
 }
 
 async function run(options: Options): Promise<void> {
-  if (options.systems) return console.log(await systemsTable(options.length));
-  if (options.strict) return console.log(await strictTable(options.length));
+  if (options.systems || options.strict) {
+    const [measureAll, tableOf] = options.systems ? [measureSystems, systemsTable] : [measureStrict, strictTable];
+    const tests = await measureAll(options.length);
+    console.log(tableOf(tests));
+    return saveJson(options.json, tests);
+  }
   if (options.compare !== undefined) progress(`building ${options.compare}`);
   const revision = options.compare === undefined ? undefined : await buildRevision(options.compare, scratchDir());
   const redis = await startRedis();

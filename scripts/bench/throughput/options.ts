@@ -1,6 +1,7 @@
 /** Command-line options of the throughput benchmark. */
 
 import { decimal, integer, someOf, text, toggle, UsageError, type Values } from '../../harness/flags.js';
+import { JSON_FLAG } from '../../harness/script.js';
 import { CLUSTER_CONFIGS, CLUSTER_LOADS, GROUPS, LOADS, LONG_LOADS, type Load } from './plan.js';
 
 const CLUSTER_NAMES = CLUSTER_CONFIGS.map(({ name }) => name);
@@ -22,9 +23,9 @@ export const FLAGS = {
   seconds: decimal('approximate duration of each run', 0.1, 60).or(3, 1),
   cluster: toggle('also run redis-benchmark --cluster, which understates the rate of short runs'),
   strict: toggle('only compare strict keys with durability fsync, Redis with WAIT, and etcd if it is on the PATH'),
-  systems: toggle('only compare 1, 3 and 5 nodes, with clients on all of them, with Redis, Valkey and Kvrocks'),
+  systems: toggle('only compare one and three nodes, with clients on all of them, with Redis, Valkey and Kvrocks'),
   compare: text('REV', 'also build and measure this git revision'),
-  json: text('FILE', 'also write the results to a file'),
+  json: JSON_FLAG,
 };
 
 export type Options = ReturnType<typeof optionsOf>;

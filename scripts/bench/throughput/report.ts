@@ -1,5 +1,5 @@
 import { textTable } from '../../harness/text-table.js';
-import { targetRatio } from './plan.js';
+import { type Test, targetRatio } from './plan.js';
 import type { Run } from './rounds.js';
 
 /** Median results of one test and load, for a cluster and for redis-server. */
@@ -9,6 +9,13 @@ export interface Result {
   readonly test: string;
   readonly cluster: Run;
   readonly redis: Run;
+}
+
+/** Median results of one test on several systems. */
+export interface SideBySide {
+  readonly test: Test;
+  readonly pipeline: number;
+  readonly systems: readonly (Run & { readonly name: string })[];
 }
 
 /** Throughput as a fraction of redis-server's. */

@@ -8,14 +8,14 @@ import { cartwheelStore, type DurableStore, etcdStore, redisStore } from './dura
 import { measured } from './measurement.js';
 import { medianRun } from './median.js';
 import { PLAIN } from './plan.js';
+import type { SideBySide } from './report.js';
 import type { Run, RunLength } from './rounds.js';
 
 const KEYS = 10_000;
 const VALUE = 'x'.repeat(PLAIN.valueBytes);
 const TESTS = ['set', 'get'] as const;
 
-/** The first store is the baseline for ratios. */
-export async function strictTable({ rounds, runSeconds }: RunLength): Promise<string> {
+export async function measureStrict({ rounds, runSeconds }: RunLength): Promise<SideBySide[]> {
   const stores = [
     await cartwheelStore('durability', 'fsync'),
     await cartwheelStore('strict', 'yes'),
@@ -26,7 +26,7 @@ export async function strictTable({ rounds, runSeconds }: RunLength): Promise<st
     let next = 0;
     await run(store, 'set', () => (next < KEYS ? next++ : undefined));
   }
-  const rows: string[][] = [];
+  const tests: SideBySide[] = [];
   for (const test of TESTS) {
     const runs = stores.map((): Run[] => []);
     // The first round only warms up.
@@ -38,19 +38,24 @@ export async function strictTable({ rounds, runSeconds }: RunLength): Promise<st
         if (round > 0) runs[at].push(one);
       }
     }
-    const medians = runs.map(medianRun);
-    for (const [at, { operationsPerSecond, p50Ms, p99Ms, cpuUs }] of medians.entries()) {
-      const ratio = operationsPerSecond / medians[0].operationsPerSecond;
-      const cells = [
-        operationsPerSecond.toFixed(0),
-        ratio.toFixed(2),
-        p50Ms.toFixed(1),
-        p99Ms.toFixed(1),
-        cpuUs?.toFixed(0) ?? '',
-      ];
-      rows.push([`${test.toUpperCase()}  ${stores[at].name}`, ...cells]);
-    }
+    const systems = stores.map(({ name }, at) => ({ name, ...medianRun(runs[at]) }));
+    tests.push({ test: test === 'set' ? 'SET' : 'GET', pipeline: 1, systems });
   }
+  return tests;
+}
+
+/** The first store is the baseline for ratios. */
+export function strictTable(tests: readonly SideBySide[]): string {
+  const rows = tests.flatMap(({ test, systems }) =>
+    systems.map(({ name, operationsPerSecond, p50Ms, p99Ms, cpuUs }) => [
+      `${test}  ${name}`,
+      operationsPerSecond.toFixed(0),
+      (operationsPerSecond / systems[0].operationsPerSecond).toFixed(2),
+      p50Ms.toFixed(1),
+      p99Ms.toFixed(1),
+      cpuUs?.toFixed(0) ?? '',
+    ]),
+  );
   return textTable(['three nodes', 'a second', 'ratio', 'p50 ms', 'p99 ms', 'CPU µs each'], rows);
 }
 

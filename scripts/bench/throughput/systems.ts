@@ -8,10 +8,10 @@ import { textTable } from '../../harness/text-table.js';
 import { clusterTarget } from './bench-cluster.js';
 import { medianRun } from './median.js';
 import { type Load, PLAIN } from './plan.js';
-import { rateText } from './report.js';
+import { rateText, type SideBySide } from './report.js';
 import { type BenchTarget, type RunLength, runRounds, warmUp } from './rounds.js';
 
-const NODE_COUNTS = [1, 3, 5];
+const NODE_COUNTS = [1, 3];
 const REQUESTS_MIN = 5_000;
 /** Before each test, for V8's compiler. */
 const WARM_UP_REQUESTS_PER_SECOND = 15_000;
@@ -20,8 +20,7 @@ const LOADS: readonly Load[] = [
   { ...PLAIN, name: '', tests: ['SET', 'GET', 'INCR', 'HSET', 'ZADD', 'LPUSH', 'EVAL', 'EXEC'] },
 ];
 
-/** Returns a table of requests per second and CPU time per request. */
-export async function systemsTable(length: RunLength): Promise<string> {
+export async function measureSystems(length: RunLength): Promise<SideBySide[]> {
   const targets: BenchTarget[] = [];
   for (const kind of REFERENCE_SYSTEMS) {
     const system = await ReferenceSystem.start(kind, scratchDir());
@@ -31,12 +30,20 @@ export async function systemsTable(length: RunLength): Promise<string> {
     const cluster = await Cluster.start(nodeCount);
     targets.push({ ...clusterTarget(cluster, `cartwheel-${nodeCount}`), allPorts: cluster.ports, isCluster: false });
   }
-  const rows: string[][] = [];
+  const tests: SideBySide[] = [];
   for (const load of LOADS.flatMap((each) => each.tests.map((test) => ({ ...each, tests: [test] })))) {
     await warmUp(targets, load, Math.ceil(WARM_UP_REQUESTS_PER_SECOND * length.runSeconds * Math.sqrt(load.pipeline)));
     const [{ test, runs }] = await runRounds(targets, load, { ...length, requestsMin: REQUESTS_MIN });
-    const medians = targets.map(({ name }) => medianRun(runs.get(name) ?? []));
-    rows.push([`${test} ${load.name}`, ...medians.map((run) => `${rateText(run)} (${run.cpuUs?.toFixed(0) ?? '?'})`)]);
+    const systems = targets.map(({ name }) => ({ name, ...medianRun(runs.get(name) ?? []) }));
+    tests.push({ test, pipeline: load.pipeline, systems });
   }
-  return textTable(['requests per second (CPU µs)', ...targets.map(({ name }) => name)], rows);
+  return tests;
+}
+
+export function systemsTable(tests: readonly SideBySide[]): string {
+  const rows = tests.map(({ test, pipeline, systems }) => [
+    pipeline === 1 ? test : `${test} -P ${pipeline}`,
+    ...systems.map((run) => `${rateText(run)} (${run.cpuUs?.toFixed(0) ?? '?'})`),
+  ]);
+  return textTable(['requests per second (CPU µs)', ...tests[0].systems.map(({ name }) => name)], rows);
 }

@@ -8,7 +8,7 @@ import { resolve } from 'node:path';
 import { partitionCountError, SLOT_COUNT } from '../../../cluster/ring/slots.js';
 import { renderSvg } from '../../harness/chart.js';
 import { integer, text, toggle, UsageError, type Values } from '../../harness/flags.js';
-import { defineScript } from '../../harness/script.js';
+import { defineScript, JSON_FLAG, saveJson } from '../../harness/script.js';
 import { chartOf } from './chart.js';
 import { NODES, PARTITIONS_OF_STRATEGY_2, PRIMARIES } from './paper.js';
 import { measureScale, NODE_COUNTS, scaleTable } from './scale.js';
@@ -21,10 +21,11 @@ const FLAGS = {
   scale: toggle('measure the cost of membership with 10, 100 and 1,000 nodes instead'),
   partitions: integer('with --scale: partitions of the ring', 1, SLOT_COUNT).or(4096),
   repeat: integer('with --scale: repetitions of each timing; medians are shown', 1, 1000).or(3),
+  json: JSON_FLAG,
 };
 type Plan = Values<typeof FLAGS>;
 
-async function runStudy({ seed, trials, svg }: Plan): Promise<void> {
+async function runStudy({ seed, trials, svg, json }: Plan): Promise<void> {
   const result = study(seed, trials);
   console.log(
     `Load balancing efficiency: mean load / load of the hottest of ${NODES} nodes, N = ${PRIMARIES} (seed ${seed})\n`,
@@ -39,11 +40,12 @@ async function runStudy({ seed, trials, svg }: Plan): Promise<void> {
   console.log("  the size of its first points (T = 2) can't be read and is inferred.\n");
   console.log(`${studyTable(result)}\n`);
   console.log(`Strategy 3 with each number of partitions:\n\n${partitionTable(result)}\n`);
+  saveJson(json, result);
   await writeFile(svg, await renderSvg(chartOf(result)));
   console.log(`Chart saved to ${resolve(svg)}`);
 }
 
-function runScale({ partitions, repeat }: Plan): void {
+function runScale({ partitions, repeat, json }: Plan): void {
   console.log(`Membership with ${partitions} partitions; times are CPU times, medians of ${repeat}\n`);
   console.log(
     '  history, holdings  what each node keeps and stores: an event for each node; for each node a bit for each partition',
@@ -53,7 +55,9 @@ function runScale({ partitions, repeat }: Plan): void {
     '  fold               from the whole history to the ring; three nodes founded it, the others joined one by one',
   );
   console.log('  one more event     the same, when all but the last event are folded already\n');
-  console.log(scaleTable(NODE_COUNTS.map((nodes) => measureScale(nodes, partitions, repeat))));
+  const rows = NODE_COUNTS.map((nodes) => measureScale(nodes, partitions, repeat));
+  console.log(scaleTable(rows));
+  saveJson(json, rows);
 }
 
 await defineScript(FLAGS, async (plan) => {
