@@ -302,7 +302,7 @@ export const SHORT_FORMS = {
 const LONG_RUN_WEIGHTS = [
   [/^simulation\/merging\/bounds$/, 600],
   [/^integration\/(exactly-once|installed)\.long$/, 400],
-  [/^integration\/(chaos|elastic|(experiments|rolling-upgrade|sites\/(large|upgrade))\.long)$/, 250],
+  [/^integration\/(chaos|elastic|(experiments|publish|rolling-upgrade|sites\/(large|upgrade))\.long)$/, 250],
   [/^simulation\/(merging\/random|sketches\/sketches|server\/(order\/|search\/)?run)$/, 250],
   [/^commands\/(random|large-key-cost|siblings\/siblings)$/, 250],
   [/mutations/, 100],

@@ -2,6 +2,7 @@ import { familyTable } from '../../server/commands/families.js';
 import { commandRows } from '../../server/commands/table.js';
 import { optionTable } from '../../server/config/option-table.js';
 import { redisOptionTable } from '../../server/config/redis-options.js';
+import { replaceSection } from './markers.js';
 
 /** The table generators of each documentation page, keyed by the name in the table's markers. */
 export const PAGES: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
@@ -13,18 +14,4 @@ export const PAGES: Readonly<Record<string, Readonly<Record<string, () => string
 /** Returns the page text with its tables regenerated. Throws if a table's markers are missing. */
 export function withTables(page: string, text: string): string {
   return Object.entries(PAGES[page] ?? {}).reduce((sum, [name, table]) => replaceSection(sum, name, table()), text);
-}
-
-/**
- * Puts `content` between `<!-- NAME:begin -->` and `<!-- NAME:end -->`. Throws unless each marker appears exactly once,
- * in that order.
- */
-export function replaceSection(text: string, name: string, content: string): string {
-  const [begin, end] = [`<!-- ${name}:begin -->`, `<!-- ${name}:end -->`];
-  const [before, rest, ...moreBegins] = text.split(begin);
-  const [, after, ...moreEnds] = (rest ?? '').split(end);
-  if (after === undefined || moreBegins.length + moreEnds.length > 0) {
-    throw new Error(`expected '${begin}' and then '${end}', each once`);
-  }
-  return `${before}${begin}\n\n${content.trim()}\n\n${end}${after}`;
 }

@@ -14,7 +14,7 @@ import {
 } from './test-tools.mjs';
 
 /** Benchmarks that need redis-server, redis-cli or redis-benchmark. */
-const NEED_REDIS_TOOLS = ['throughput', 'growth', 'profile', 'sites', 'import-speed'];
+const NEED_REDIS_TOOLS = ['throughput', 'growth', 'profile', 'sites', 'import-speed', 'publish'];
 
 const NEED_REDIS_8 = ['verify/compare/main', 'verify/record/main'];
 /** For each benchmark, the flag with which it compares Cartwheel with Redis, Valkey and Kvrocks. */
@@ -29,9 +29,11 @@ function selectedApplications() {
 function ensureBenchmarkTools(args) {
   const name = /^\w/.test(args[0] ?? '') ? args[0] : 'throughput';
   if (NEED_REDIS_TOOLS.includes(name)) ensureRedisTools();
-  if (args.includes(NEED_REFERENCE_SYSTEMS[name])) Object.assign(process.env, ensureReferenceSystems());
+  if (name === 'publish' || args.includes(NEED_REFERENCE_SYSTEMS[name]))
+    Object.assign(process.env, ensureReferenceSystems());
   if (name === 'scale' && args.includes('--valkey')) process.env.VALKEY_SERVER = ensureValkey();
   if (name === 'apps') ensureApplicationTools(selectedApplications());
+  if (name === 'publish') ensureApplicationTools();
 }
 
 await runScript(async () => {
@@ -45,6 +47,9 @@ await runScript(async () => {
     process.env.REDIS_8_SERVER = ensureRedis8();
   if (name === 'bench/main' && !process.argv.includes('--help')) ensureBenchmarkTools(process.argv.slice(3));
   build();
-  process.argv.splice(1, 2, join(ROOT, 'dist', 'scripts', `${name}.js`));
-  await import(`../../dist/scripts/${name}.js`);
+  // `bench publish` also runs the experiments, which the benchmarks may not import.
+  const isPublish = name === 'bench/main' && process.argv[3] === 'publish';
+  const script = isPublish ? 'docs/publish/main' : name;
+  process.argv.splice(1, isPublish ? 3 : 2, join(ROOT, 'dist', 'scripts', `${script}.js`));
+  await import(`../../dist/scripts/${script}.js`);
 });

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 
 /** Linux reports CPU times in hundredths of a second (USER_HZ), regardless of the kernel's tick rate. */
 const US_PER_TICK = 10_000;
@@ -7,6 +7,7 @@ const USER_FIELD = 14 - 3;
 const SYSTEM_FIELD = 15 - 3;
 /** cutime and cstime follow them. */
 const CHILDREN_OFFSET = 2;
+const PARENT_FIELD = 4 - 3;
 
 /**
  * Returns the total CPU time of all threads of the processes in µs, with a resolution of 10 ms. Returns undefined if
@@ -46,6 +47,28 @@ export function parseStat(text: string, offset = 0): number | undefined {
   const fields = fieldsOf(text);
   const us = (Number(fields[USER_FIELD + offset]) + Number(fields[SYSTEM_FIELD + offset])) * US_PER_TICK;
   return Number.isFinite(us) ? us : undefined;
+}
+
+export interface ProcessTimes {
+  readonly pid: number;
+  readonly parent: number;
+  readonly ownUs: number;
+  readonly exitedChildrenUs: number;
+}
+
+/** Returns the CPU times of all processes so far. Needs /proc. */
+export function allProcessTimes(): ProcessTimes[] {
+  const pids = readdirSync('/proc').map(Number).filter(Number.isInteger);
+  return pids.flatMap((pid) => {
+    try {
+      const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+      const [ownUs = 0, exitedUs = 0] = [parseStat(stat), parseStat(stat, CHILDREN_OFFSET)];
+      return { pid, parent: Number(fieldsOf(stat)[PARENT_FIELD]), ownUs, exitedChildrenUs: exitedUs };
+    } catch {
+      // The process has exited since the listing.
+      return [];
+    }
+  });
 }
 
 /** Returns a function that gives the machine's mean number of idle cores since this call. Needs /proc. */

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import test from 'ava';
-import { PAGES, replaceSection, withTables } from '../../../../scripts/docs/tables.js';
+import { replaceSection } from '../../../../scripts/docs/markers.js';
+import { PAGES, withTables } from '../../../../scripts/docs/tables.js';
 import { KEYSPACE_SETTINGS } from '../../../../server/config/option-groups/replication.js';
 
 for (const page of Object.keys(PAGES)) {

@@ -1,0 +1,33 @@
+import test from 'ava';
+import { busyReason, othersUs } from '../../../../../scripts/docs/publish/other-processes.js';
+import type { ProcessTimes } from '../../../../../scripts/harness/processes/cpu-time.js';
+
+const SELF = 10;
+
+function listing(...rows: [pid: number, parent: number, ownUs: number, exitedChildrenUs?: number][]): ProcessTimes[] {
+  return rows.map(([pid, parent, ownUs, exitedChildrenUs = 0]) => ({ pid, parent, ownUs, exitedChildrenUs }));
+}
+
+test("the benchmark's own processes, their orphans and kernel threads do not make the machine busy", (t) => {
+  const own = new Set<number>();
+  const start = listing([1, 0, 0], [3, 2, 0], [SELF, 1, 0]);
+  const running = listing([1, 0, 0], [3, 2, 50], [SELF, 1, 50], [11, SELF, 50], [12, 11, 50]);
+  const orphaned = listing([1, 0, 0], [3, 2, 50], [SELF, 1, 50, 50], [12, 1, 90]);
+  const reaped = listing([1, 0, 0, 90], [3, 2, 50], [SELF, 1, 50, 50]);
+  t.is(othersUs(start, running, SELF, own), 0);
+  t.is(othersUs(running, orphaned, SELF, own), 0);
+  t.is(othersUs(orphaned, orphaned.with(3, { ...orphaned[3], ownUs: 99 }), SELF, own), 0);
+  t.is(othersUs(orphaned, reaped, SELF, own), 0);
+});
+
+test('other processes count once, even if they start or end between two listings', (t) => {
+  const before = listing([1, 0, 0], [SELF, 1, 0], [20, 1, 0], [21, 20, 100]);
+  const after = listing([1, 0, 0], [SELF, 1, 0], [20, 1, 1, 130], [22, 1, 5]);
+  t.is(othersUs(before, after, SELF, new Set()), 36);
+});
+
+test('the machine is busy under a steady load of others, and after a single burst', (t) => {
+  t.is(busyReason([0.02, 0.2, 0]), undefined);
+  t.truthy(busyReason([0.2, 0.2]));
+  t.truthy(busyReason([0.9, ...Array(100).fill(0)]));
+});
