@@ -8,11 +8,58 @@ const ERRORS = {
   closed: 'INDOUBT the connection to the node of this command was closed, so the command may or may not have run',
   silent: 'INDOUBT the node of this command does not respond, so the command may have run, or may still run',
 };
+const CANCELLED = 'TRYAGAIN the command has not run, because it must follow a write whose outcome is unknown';
 
-/** Rejects the requests that must not be sent again. */
-export function rejectUnrepeatable(requests: readonly Request[], loss: Loss): void {
+/** Rejects the `recalled` requests that must not be sent again, and their followers. `waiting` includes `recalled`. */
+export function rejectUnrepeatable(recalled: readonly Request[], waiting: readonly Request[], loss: Loss): void {
   if (loss === 'dismissed') return;
-  for (const command of unrepeatable(requests).flatMap(unansweredOf)) command.reject(new Error(ERRORS[loss]));
+  const lost = unrepeatable(recalled);
+  const followers = followersOf(new Set(lost), waiting);
+  for (const command of lost.flatMap(unansweredOf)) command.reject(new Error(ERRORS[loss]));
+  for (const request of followers) cancel(request);
+}
+
+/**
+ * The waiting writes that must follow a lost one: a push must not run without the write before it. Only those of the same
+ * tick count, or one silent node would fail the unrelated commands of everyone who shares the client.
+ */
+function followersOf(lost: ReadonlySet<Request>, waiting: readonly Request[]): Request[] {
+  const found: Request[] = [];
+  let failed: { readonly tick: number; readonly slots: Set<number>; rank: Rank } | undefined;
+  for (const request of waiting.filter(({ isRead }) => !isRead)) {
+    const { tick, rank, slots } = request;
+    if (failed?.tick !== tick) failed = undefined;
+    if (!lost.has(request)) {
+      if (failed === undefined || changesConnection(request)) continue;
+      const { slots: failedSlots } = failed;
+      if (rank <= failed.rank && !slots.some((at) => failedSlots.has(at))) continue;
+      found.push(request);
+    }
+    failed ??= { tick, slots: new Set(), rank };
+    // Every write must follow a barrier.
+    if (rank === BARRIER) failed.rank = UNORDERED;
+    else if (rank < failed.rank) failed.rank = rank;
+    for (const slot of slots) failed.slots.add(slot);
+  }
+  return found;
+}
+
+/** Later commands rely on such a request. A transaction in several requests is cancelled by its `EXEC` alone. */
+function changesConnection({ commands, isBound }: Request): boolean {
+  const { name, role } = kindOf(commands[0]);
+  return isBound ? name !== 'exec' : role === 'state' || name === 'watch' || name === 'unwatch';
+}
+
+function cancel(request: Request): void {
+  if (!request.isBound) {
+    for (const command of unansweredOf(request)) command.reject(new Error(CANCELLED));
+    return;
+  }
+  // An `EXEC` with an argument discards the transaction and its watches, even if the user may not run `DISCARD`.
+  const [exec] = request.commands;
+  const { reject } = exec;
+  exec.args.push('cancelled');
+  exec.reject = (error) => reject.call(exec, error.name === 'ReplyError' ? new Error(CANCELLED) : error);
 }
 
 /**

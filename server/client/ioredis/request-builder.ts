@@ -12,6 +12,12 @@ export class RequestBuilder {
   #open: Request | undefined;
   /** The last request that depends on a `WATCH` or `MULTI` that was sent separately. */
   #lastBound: Request | undefined;
+  #tick = 0;
+  #isTickEnding = false;
+  readonly #endTick = (): void => {
+    this.#tick++;
+    this.#isTickEnding = false;
+  };
 
   constructor(
     private readonly discovery: Discovery,
@@ -48,6 +54,9 @@ export class RequestBuilder {
   add(command: Command, kind: CommandKind, pipeline: object | undefined): void {
     if (this.#open !== undefined && this.#open.pipeline !== pipeline) this.flush();
     const request = this.#open ?? new Request(pipeline);
+    request.tick = this.#tick;
+    if (!this.#isTickEnding) process.nextTick(this.#endTick);
+    this.#isTickEnding = true;
     this.expect(command, request);
     copyBuffers(command);
     // ioredis would throw while sending it, and all later commands would wait for its reply.
@@ -84,6 +93,7 @@ export class RequestBuilder {
   #bind(request: Request): void {
     request.runAloneAtHome();
     request.isRead = false;
+    request.isBound = true;
     this.#lastBound = request;
   }
 }

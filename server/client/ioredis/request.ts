@@ -96,6 +96,10 @@ export class Request {
   isRead = true;
   /** Whether a healthy node may take any time to reply. */
   isBlocking = false;
+  /** Whether it is part of a transaction that consists of several requests. */
+  isBound = false;
+  /** The same for requests that the application made in one tick, as those of a pipeline are. */
+  tick = 0;
   /** The number of commands without a reply. */
   unanswered = 0;
   /** Set by the scheduler. */

@@ -211,7 +211,8 @@ export class Router implements Transport {
     if (connection.requests.length > 0) {
       client.commandQueue.clear();
       client.stream.removeAllListeners('data');
-      rejectUnrepeatable(this.#scheduler.recall(connection), loss);
+      const recalled = this.#scheduler.recall(connection);
+      rejectUnrepeatable(recalled, this.#scheduler.waiting(), loss);
       this.#resumeSoon();
     }
     if (loss === 'silent') client.stream.destroy();

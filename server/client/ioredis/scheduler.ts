@@ -90,7 +90,7 @@ export class Scheduler {
     this.#heldAbove = BARRIER;
     this.#holdsAll = false;
     this.#isResuming = true;
-    for (const request of passed) if (request.unanswered > 0) this.#examine(request);
+    for (const request of passed) this.#examine(request);
     while (!this.#holdsAll && this.#behind.length > 0) this.#examine(this.#behind.shift() as Request);
     this.#isResuming = false;
   }
@@ -101,6 +101,7 @@ export class Scheduler {
   }
 
   #examine(request: Request): void {
+    if (request.unanswered === 0) return;
     const lane = this.#isHeld(request) ? undefined : this.#laneFor(request);
     if (lane !== undefined) {
       this.#send(request, lane);

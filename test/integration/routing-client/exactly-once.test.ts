@@ -44,6 +44,12 @@ function resultsOf(replies: [Error | null, unknown][] | null): unknown[] {
   return (replies ?? []).map(([error, value]) => error ?? value);
 }
 
+/** Omits the writes that the client did not send, because they had to follow a lost one. */
+function codesOf(errors: readonly string[]): string[] {
+  const sent = errors.filter((message) => !message.startsWith('TRYAGAIN the command has not run'));
+  return [...new Set(sent.map((message) => message.split(' ')[0]))];
+}
+
 /** Writes during `disturb` and checks each reply and final value against a ledger. Returns the errors. */
 async function underLoad(
   t: ExecutionContext,
@@ -130,14 +136,14 @@ test('after a freeze, writes in flight fail with INDOUBT, and none runs twice', 
     await waitUntil('a client gives up the node', READY_MS, async () => seen.length > 0 || 'not yet');
     cluster.node(1).signal('SIGCONT');
   });
-  t.deepEqual([...new Set(errors.map((message) => message.split(' ')[0]))], ['INDOUBT']);
+  t.deepEqual(codesOf(errors), ['INDOUBT']);
 });
 
 test('after a crash, writes in flight fail with INDOUBT, and none runs twice', async (t) => {
   const errors = await underLoad(t, 'crashed', () => cluster.node(1).kill());
   await cluster.revive(1);
   await waitUntilCaughtUp(cluster.ports);
-  t.deepEqual([...new Set(errors.map((message) => message.split(' ')[0]))], ['INDOUBT']);
+  t.deepEqual(codesOf(errors), ['INDOUBT']);
 });
 
 test('a leave costs no error and no duplicate', async (t) => {

@@ -91,7 +91,7 @@ for (const [version, Client] of VERSIONS) {
       for (const proxy of proxies) if (random.chance(0.5)) proxy.cut();
       const outcomes = await settled;
       t.deepEqual(
-        outcomes.filter((each) => each.status === 'rejected' && !each.reason.message.startsWith('INDOUBT')),
+        outcomes.filter((each) => each.status === 'rejected' && !/^(INDOUBT|TRYAGAIN) /.test(each.reason.message)),
         [],
       );
     }

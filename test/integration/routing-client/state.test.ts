@@ -146,6 +146,36 @@ for (const [version, Client] of VERSIONS) {
     t.regex(JSON.stringify(read), /1-1/);
   });
 
+  test(`${version}: no write runs without an earlier one of its tick that a broken link has lost`, async (t) => {
+    const job = await keyAt(ports[1], `lostJob${tag}-`);
+    const [queue, other] = await Promise.all(['Queue', 'Other'].map((name) => keyAt(ports[2], `lost${name}${tag}-`)));
+    const { proxies, options } = await proxiesFor(t, ports);
+    const client = connect(t, Client, options);
+    const followers: Record<string, () => Promise<unknown>[]> = {
+      push: () => [client.rpush(queue, job)],
+      message: () => [client.publish(queue, job)],
+      replacement: () => [client.del(queue), client.sadd(queue, job)],
+      transaction: () => [client.multi().rpush(queue, job).exec()],
+      watched: () => {
+        void client.watch(queue);
+        return [client.multi().rpush(queue, job).exec()];
+      },
+    };
+    for (const [name, follow] of Object.entries(followers)) {
+      await untilDirect(client, ports);
+      proxies[1].stall();
+      const failing = [client.set(job, 1), ...follow()].map((sent) => sent.then(String, String));
+      const read = client.exists(queue);
+      await pause(1);
+      const unrelated = client.del(other);
+      proxies[1].cut();
+      proxies[1].resume();
+      const codes = (await Promise.all(failing)).map((text) => text.split(' ')[1]);
+      t.deepEqual(codes, ['INDOUBT', ...failing.slice(1).map(() => 'TRYAGAIN')], name);
+      t.deepEqual([await read, await unrelated, await client.exists(job, queue)], [0, 0, 0], name);
+    }
+  });
+
   test(`${version}: no push runs without the write before it while the home is closing`, async (t) => {
     const [job, queue] = [await keyAt(port, `job${tag}-`), await keyAt(port, `queue${tag}-`)];
     const remote = await keyAt(ports[1], `remote${tag}-`);
