@@ -49,7 +49,9 @@ function set(call: Call) {
   auditChange(server, connection, names);
   server.insight.history.marks.recordConfigChange(names);
   const broadcast = names.has('requirepass') ? server.access.replicate([DEFAULT_USER]) : undefined;
-  replyAfterBroadcast(call, broadcast);
+  // The client's next write may go to another node, and must emit its events there.
+  const announcement = names.has('notify-keyspace-events') ? server.events.announcement : undefined;
+  replyAfterBroadcast(call, announcement?.then(() => broadcast) ?? broadcast);
 }
 
 /** Logs who has changed which options, and their new values. Secrets are hidden as in `CONFIG GET`. */

@@ -11,6 +11,8 @@ import type { Subscribers } from '../pubsub/subscribers.js';
 const KIND = 'shard';
 
 export class EnabledEvents {
+  /** Set while a reachable node may not know this node's setting. */
+  announcement: Promise<undefined> | undefined;
   readonly #messages: ClusterPubSub;
   readonly #subscribers: Subscribers;
   readonly #letters: string;
@@ -40,7 +42,19 @@ export class EnabledEvents {
       if (topic !== undefined) topics.push(topic);
     }
     this.#local = letters;
-    this.#messages.changed(topics);
+    if (topics.length > 0) this.#announce(topics);
+  }
+
+  #announce(topics: readonly TopicCount[]): void {
+    let resolve: (value: undefined) => void;
+    const announcement = new Promise<undefined>((done) => {
+      resolve = done;
+    });
+    this.announcement = announcement;
+    this.#messages.changed(topics, () => {
+      if (this.announcement === announcement) this.announcement = undefined;
+      resolve(undefined);
+    });
   }
 
   /** The classes enabled on any reachable node. */

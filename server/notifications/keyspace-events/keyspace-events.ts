@@ -62,6 +62,11 @@ export class KeyspaceEvents {
     applyConfig();
   }
 
+  /** Resolves once the reachable nodes know this node's setting. Undefined if they do. */
+  get announcement(): Promise<undefined> | undefined {
+    return this.#enabled.announcement;
+  }
+
   /** The classes of events that commands emit. Nodes agree on them, except while a setting changes. */
   get observedClasses(): string {
     return this.isOn ? this.#classes : '';

@@ -84,3 +84,18 @@ for (const signal of ['SET flag 1 NX', 'SET flag 1', 'RPUSH flag 1']) {
     });
   });
 }
+
+test.serial('all nodes emit keyspace events once CONFIG SET has enabled them on one', async (t) => {
+  await onHealthyCluster(4, 1, async (stage) => {
+    const { cluster } = stage.cluster.small;
+    const [, , far, near] = cluster.primariesOf('flag', 4);
+    const [operator, writer] = [await stage.connect([near]), connect(stage, far)];
+    await writer.call([
+      ['HELLO', '3'],
+      ['SUBSCRIBE', '__keyevent@0__:set'],
+    ]);
+    cluster.network.setDistance(near.host, far.host, SLOW_US);
+    await operator.call('CONFIG', 'SET', 'notify-keyspace-events', 'E$');
+    t.regex(await writer.call([['SET', 'flag', '1'], ['DBSIZE']]), /__:set\r\n\$4\r\nflag/);
+  });
+});
