@@ -26,10 +26,25 @@ async function drop(call: Call): Promise<Reply> {
   const index = (await findIndex(call)) ?? fail(UNKNOWN_INDEX);
   checkAccess(call, index.definition, deletes ? 'write' : 'read');
   const outcome = new CombinedOutcome();
-  if (deletes) await deleteDocuments(call, index, outcome);
+  if (deletes) {
+    await checkHomes(call, index);
+    await deleteDocuments(call, index, outcome);
+  }
   if (outcome.failure === undefined) outcome.add(await server.search.registry.drop(index.definition.name));
   succeeded<undefined>(outcome.failure);
   return OK;
+}
+
+/** Like any other write, `DD` is refused as a whole if one of its keys has its home at another site. */
+async function checkHomes({ server: { node, search } }: Call, index: RegisteredIndex): Promise<void> {
+  const { sites } = node;
+  if (sites?.hasHomes !== true) return;
+  let refusal: Failure | undefined;
+  const listed = await search.coordinator.keys(index, { isCancelled: () => false }, async (keys) => {
+    for (const key of keys) refusal ??= sites.writeRefusal(key);
+    return refusal === undefined;
+  });
+  succeeded<undefined>(refusal ?? listed);
 }
 
 /** Stops at the first failure. Like other writes, it continues without its client. */
@@ -43,16 +58,22 @@ async function deleteDocuments(call: Call, index: RegisteredIndex, outcome: Comb
       if (outcome.failure !== undefined || !isCurrent()) return false;
       const deletions = keys.slice(at, at + KEYS_PER_BATCH).map((key) => deleteKey(call, index, key));
       hasDeleted = true;
-      for (const result of await Promise.all(deletions)) outcome.add(result);
+      for (const result of await Promise.all(deletions)) outcome.add(result && asRefusal(result));
       await endOfTick(timers);
     }
     return true;
   });
   const failure = listed ?? (isCurrent() ? undefined : new IndexChanged());
   if (failure === undefined) return;
-  if (!(failure instanceof SearchError)) outcome.add(failure);
+  if (!(failure instanceof SearchError)) outcome.add(asRefusal(failure));
   else if (hasDeleted) outcome.add({ code: 'OutcomeUnknown', reason: failure.message.replace(ERROR_CODE, '') });
   else throw failure;
+}
+
+/** A home can move after the check. `READONLY` would then hide that other documents are already deleted. */
+function asRefusal(failure: Failure): Failure {
+  if (failure.code !== 'NotApplicable') return failure;
+  return { code: 'Refused', reason: failure.reason.replace(ERROR_CODE, '') };
 }
 
 function deleteKey({ job: { keys } }: Call, { db }: RegisteredIndex, key: string): Promise<Failure | undefined> {

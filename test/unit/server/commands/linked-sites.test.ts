@@ -87,3 +87,30 @@ test.serial(
     t.is(await a.client.dbsize(), 0);
   },
 );
+
+async function startWithDocuments(t: ExecutionContext) {
+  const [a, b] = await startLinked(t);
+  t.is(await a.sites.moveHome('doc:a:', 'a', false), undefined);
+  await a.client.call('FT.CREATE', 'idx', 'SCHEMA', 't', 'TAG');
+  for (const key of ['doc:1', 'doc:2', 'doc:a:1']) await a.client.hset(key, 't', 'x');
+  await a.sent();
+  return [a, b];
+}
+
+test.serial('FT.DROPINDEX DD deletes nothing if a document has its home at another site', async (t) => {
+  const [a, b] = await startWithDocuments(t);
+  const drop = () => b.client.call('FT.DROPINDEX', 'idx', 'DD');
+  await t.throwsAsync(drop(), { message: /^READONLY doc:a: is written at site a/ });
+  t.is(await b.client.dbsize(), 3);
+  await a.client.set('doc:a:1', 'no document');
+  await a.sent();
+  t.is(await drop(), 'OK');
+  t.deepEqual(await b.client.keys('*'), ['doc:a:1']);
+});
+
+test.serial('FT.DROPINDEX DD reports its deletions if a home moves after its check', async (t) => {
+  const [, b] = await startWithDocuments(t);
+  b.sites.writeRefusal = () => undefined;
+  await t.throwsAsync(b.client.call('FT.DROPINDEX', 'idx', 'DD'), { message: /^INDOUBT doc:a: is written at site a/ });
+  t.deepEqual(await b.client.call('FT._LIST'), ['idx']);
+});
