@@ -40,7 +40,7 @@ const ROLES: readonly (readonly [CommandKind['role'], readonly string[]])[] = [
   ],
   [
     'state',
-    words(`select auth hello reset client dynamo quit monitor
+    words(`select auth hello reset client config dynamo quit monitor
       subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe`),
   ],
 ];

@@ -50,11 +50,15 @@ function closingNotice(token: string): string {
   return `-CLOSING ${token} no further command of this connection has run\r\n`;
 }
 
-/** False if the connection has state that affects commands on keys, which other connections would lack. */
+/**
+ * False if the connection has state that affects commands on keys, which other connections would lack. Also while
+ * commands emit keyspace events, which keep their order only if one node publishes them all.
+ */
 function maySpread(call: Call): boolean {
   const { tracker, subscriptions, follows, isNoTouch, isMonitor } = call.connection;
   const hasState = (tracker ?? subscriptions ?? follows) !== undefined || isNoTouch || isMonitor;
-  return !hasState && !hasFullOrder(call) && call.server.node.ordersWrites;
+  const { events, node } = call.server;
+  return !hasState && !hasFullOrder(call) && !events.isOn && node.ordersWrites;
 }
 
 function leadersOf({ node }: Server, keyspace: KeyspaceRow, indexes: ReadonlyMap<NodeId, number>): number[] {

@@ -176,6 +176,21 @@ for (const [version, Client] of VERSIONS) {
     }
   });
 
+  test(`${version}: keyspace events of commands come from the home alone, and so in order`, async (t) => {
+    const { proxies, options } = await proxiesFor(t, ports);
+    const client = connect(t, Client, options);
+    t.teardown(() => sendCommand(port, 'CONFIG', 'SET', 'notify-keyspace-events', '').then(() => undefined));
+    await client.config('SET', 'notify-keyspace-events', 'Exe');
+    await untilDirect(client, ports);
+    await client.config('SET', 'notify-keyspace-events', 'KA');
+    for (const proxy of proxies.slice(1)) proxy.onRequest = (chunk) => t.notRegex(`${chunk}`, /incr/);
+    for (let round = 0; round < 3; round++) {
+      await Promise.all(KEYS.map((key) => client.incr(key)));
+      await pause(URGENT_REFRESH_MS);
+    }
+    t.pass();
+  });
+
   test(`${version}: no push runs without the write before it while the home is closing`, async (t) => {
     const [job, queue] = [await keyAt(port, `job${tag}-`), await keyAt(port, `queue${tag}-`)];
     const remote = await keyAt(ports[1], `remote${tag}-`);
