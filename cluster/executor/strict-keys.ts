@@ -10,8 +10,8 @@ import type { Address } from '../ring/address.js';
 import type { ObjectBytes, Written } from '../versioning/codec.js';
 import type { Slot } from './slot.js';
 
-/** `object` is null if the key is missing, or undefined if it must be read in a transaction. */
-export type FastReadDone = (object: ObjectBytes | null | undefined) => void;
+/** `object` is null if the key is missing, or undefined if it must be read in a transaction. It is live at `nowMs`. */
+export type FastReadDone = (object: ObjectBytes | null | undefined, nowMs: number) => void;
 
 /** A leader's grant of strict keys to a transaction. */
 export interface StrictGrant {

@@ -94,7 +94,7 @@ export class ClientReads {
     if (local === undefined) local = readUnderLease(this.routing, address, keyspace, placement);
     const nowMs = this.#timeFor(address, local);
     if (local === null || (local !== undefined && !(asksLeader && this.#needsLeader(address, local, nowMs)))) {
-      this.#evaluate(state, done, undefined, local ?? undefined, nowMs);
+      this.evaluate(state, done, undefined, local ?? undefined, nowMs);
       return;
     }
     const pending = new PendingGet(address, asksLeader, orderingKey(address), state, done);
@@ -129,11 +129,12 @@ export class ClientReads {
   }
 
   #end<T>(pending: PendingGet<T>, failure: Failure | undefined, object: ObjectBytes | undefined, nowMs: number): void {
-    this.#evaluate(pending.state, pending.done, failure, object, nowMs);
+    this.evaluate(pending.state, pending.done, failure, object, nowMs);
     this.order.release(pending.held);
   }
 
-  #evaluate<T>(
+  /** Calls `done`, which sees `nowMs` as the session's time. */
+  evaluate<T>(
     state: T,
     done: ReadDone<T>,
     failure: Failure | undefined,

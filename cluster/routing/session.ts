@@ -184,7 +184,7 @@ export class Session implements Keys, JobClient {
   }
 
   get #strict(): StrictQueue {
-    this.#strictQueue ??= new StrictQueue(this.routing.strict, (wanted, run, done) =>
+    this.#strictQueue ??= new StrictQueue(this.routing.strict, this.#reads, (wanted, run, done) =>
       this.#transact(wanted, run, done, true, true),
     );
     return this.#strictQueue;

@@ -6,13 +6,14 @@
 import type { CommandRequest } from '../collections/key-command.js';
 import type { CommandDone, Keys, ModifyDone, TransactionBody, WriteDone } from '../executor/keys.js';
 import type { WantedKey } from '../executor/locked-key.js';
-import type { StrictKeys } from '../executor/strict-keys.js';
+import type { FastReadDone, StrictKeys } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import type { ReadDone } from '../quorum/get.js';
 import type { Address } from '../ring/address.js';
 import type { Update } from '../updates/update.js';
 import type { ObjectBytes, Written } from '../versioning/codec.js';
 import type { VersionVector } from '../versioning/object.js';
+import type { ClientReads } from './client-reads.js';
 
 const NO_LEADER: Failure = { code: 'Unavailable', reason: 'no node that has a majority leads the key' };
 
@@ -34,6 +35,7 @@ export class StrictQueue {
 
   constructor(
     private readonly strict: StrictKeys,
+    private readonly reads: Pick<ClientReads, 'evaluate'>,
     private readonly begin: Begin,
   ) {}
 
@@ -52,21 +54,23 @@ export class StrictQueue {
     });
   }
 
+  /** The object is evaluated at the time of the read. By the time of the reply, a renewal may have replaced its TTL. */
   get<T>(address: Address, state: T, done: ReadDone<T>): void {
     const runAsTransaction = (): void =>
-      this.#run<ObjectBytes | undefined>(
+      this.#run<readonly [ObjectBytes | undefined, number]>(
         address,
-        (within, end) => within.get(address, undefined, (_state, failure, object) => end(failure, object)),
-        (failure, object) => done(state, failure, object),
+        (within, end) =>
+          within.get(address, undefined, (_state, failure, object) => end(failure, [object, within.nowMs()])),
+        (failure, [object, nowMs] = [undefined, 0]) => this.reads.evaluate(state, done, failure, object, nowMs),
       );
     const isIdle = this.#inFlight === 0 && this.#reading === undefined;
     const queued: (() => void)[] = [];
-    const ended = (object: ObjectBytes | null | undefined): void => {
+    const ended: FastReadDone = (object, nowMs) => {
       this.#reading = undefined;
       if (object === undefined) runAsTransaction();
       // Start the queued requests first, because the reply may trigger new ones.
       for (const next of queued) next();
-      if (object !== undefined) done(state, undefined, object ?? undefined);
+      if (object !== undefined) this.reads.evaluate(state, done, undefined, object ?? undefined, nowMs);
     };
     const read = isIdle ? this.strict.read(address, ended) : undefined;
     if (read === undefined) runAsTransaction();

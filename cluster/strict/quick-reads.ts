@@ -134,9 +134,9 @@ export class QuickReads {
     if (done === undefined) return;
     read.done = undefined;
     // Only a transaction may expire a strict key, so a key that is about to expire goes to the leader.
-    const isClean =
-      object === null || normalizedValue(object, this.node.world.clock.nowMs() + EXPIRES_SOON_MS) === undefined;
+    const nowMs = this.node.world.clock.nowMs();
+    const isClean = object === null || normalizedValue(object, nowMs + EXPIRES_SOON_MS) === undefined;
     if (isRead && isClean) this.node.counters.coordinated_gets++;
-    done(isRead && isClean ? object : undefined);
+    done(isRead && isClean ? object : undefined, nowMs);
   }
 }

@@ -7,6 +7,7 @@ import { toRead } from '../../../cluster/executor/locked-key.js';
 import { Elements } from '../../../cluster/storage/replica/elements.js';
 import { SEED } from '../../run-mode.js';
 import { call } from '../commits/commit-stage.js';
+import { ROW } from '../fixtures/small-cluster.js';
 import { stubMethod } from '../fixtures/stub-method.js';
 import type { Machine } from '../world/machine.js';
 import type { Command } from './client.js';
@@ -337,4 +338,30 @@ test.serial('a command of another type does not load a hash of long fields', asy
     t.regex(`${(await client.call('SADD', 'k', 'a')).error}`, /WRONGTYPE/);
     t.true(bytes < EXPIRING_ROWS_BYTES_MAX, `${bytes} bytes were read`);
   });
+});
+
+test.serial('no read misses a strict key that is renewed just in time', async (t) => {
+  const play = async (stage: Stage): Promise<void> => {
+    const { machines, network } = stage.cluster.small.cluster;
+    for (const one of machines)
+      for (const other of machines) if (one !== other) network.setDistance(one.host, other.host, 2 * MS);
+    const [writer, ...readers] = await Promise.all([0, 0, 1, 2].map((at) => stage.connect([machines[at]])));
+    const outcomes = new Set<unknown>();
+    for (let waitMs = 160; waitMs < 200; waitMs++) {
+      await writer.pipeline(SET);
+      await stage.sleep(waitMs * MS);
+      const reads = readers.map(async (reader) => {
+        const values: unknown[] = [];
+        while (values.length < 5) values.push((await reader.call('GET', 'k')).value);
+        return values;
+      });
+      await stage.sleep(stage.random.below(10 * MS));
+      const { value } = await writer.call('PERSIST', 'k');
+      const values = (await Promise.all(reads)).flat();
+      if (value === 1) t.false(values.includes(null), `after ${waitMs} ms`);
+      outcomes.add(value);
+    }
+    t.is(outcomes.size, 2, 'some renewals are in time, and some are late');
+  };
+  await onHealthyCluster(3, SEED, play, ROW, {}, { hasExactClocks: true, strictPrefix: 'k' });
 });
