@@ -269,7 +269,7 @@ export class Batch {
 
   /** Call before the commit. See `ExpiryVerdicts`. */
   reportExpiries(): void {
-    reportPassedDeadlines(this.#undo, this.deps.verdicts, this.remote);
+    reportPassedDeadlines(this.#undo, this.deps.verdicts, this.remote, this.deps.quorum.world.clock);
   }
 
   rollback(savepoint: number): void {

@@ -2,6 +2,7 @@
 
 import { WORK_MS_MAX } from '../collections/limits.js';
 import type { LiveValue } from '../collections/live-value.js';
+import { type Clock, wallSpanMs } from '../ports/clock.js';
 import { rowOf } from '../types/table.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { lastDeadlineMs } from '../versioning/deadlines.js';
@@ -23,10 +24,12 @@ export function reportPassedDeadlines(
   writes: readonly Write[],
   verdicts: ExpiryVerdicts,
   remote: RemoteLocks | undefined,
+  clock: Clock,
 ): void {
   const { areWanted } = verdicts;
   // A node that has just joined may not know yet that another leader wants events.
   if (!areWanted && remote === undefined) return;
+  const recentMs = wallSpanMs(clock, WORK_MS_MAX);
   const replaced = new Set<ObjectBytes | Slot>();
   const passed = new Map<Slot, number>();
   for (const { slot, object, live, nowMs } of writes) {
@@ -40,7 +43,7 @@ export function reportPassedDeadlines(
     // A large hash keeps the fields that were live when the batch opened it.
     const keptMs = slot.manyRows?.expiries.firstMs ?? Number.POSITIVE_INFINITY;
     const passedMs = isHash ? Math.min(nowMs, keptMs - 1) : object === null ? 0 : lastDeadlineMs(object, nowMs);
-    if (passedMs > nowMs - WORK_MS_MAX) passed.set(slot, Math.max(passedMs, passed.get(slot) ?? 0));
+    if (passedMs > nowMs - recentMs) passed.set(slot, Math.max(passedMs, passed.get(slot) ?? 0));
   }
   for (const [{ address, remoteLeader }, passedMs] of passed) {
     if (remoteLeader === undefined) verdicts.notePassed(address, passedMs);

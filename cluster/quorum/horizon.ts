@@ -102,7 +102,9 @@ export class Horizon {
     if (this.#unreachable > 0 || (this.#peerCount > 0 && !leaders.areAllCaughtUp)) this.#incompleteAt = now;
     if (Math.abs(now - this.#checkedAt) < LAG_US / 100) return;
     this.#checkedAt = now;
-    this.#aheadMs = Math.round((hybridClock.nowMs() - clock.nowMs()) / AHEAD_STEP_MS) * AHEAD_STEP_MS || 0;
+    // Reading the wall clock can advance both clocks, so it comes first.
+    const wallMs = clock.nowMs();
+    this.#aheadMs = Math.round((hybridClock.nowMs() - wallMs) / AHEAD_STEP_MS) * AHEAD_STEP_MS || 0;
     // No real time passes in a leap of the hybrid clock.
     const calmSince = Math.max(this.#partitionedAt, hybridClock.leaps.at(-1)?.to ?? 0);
     if (!this.isPartitioned && now - calmSince >= SETTLING_US)

@@ -8,6 +8,7 @@ import { decode, encode } from '../bytes/codecs.js';
 import { copyOf } from '../bytes/short-bytes.js';
 import { WORK_MS_MAX } from '../collections/limits.js';
 import { RETRY_MS } from '../executor/limits.js';
+import { wallSpanMs } from '../ports/clock.js';
 import { sleep } from '../ports/timers.js';
 import { queryOrRelay } from '../quorum/eligibility/relay.js';
 import { placementOf } from '../quorum/key-placement.js';
@@ -55,8 +56,9 @@ export class ExpiryReads {
   /** Whether a read that has found `object` must not evaluate it at `nowMs` without asking the leader. */
   needsLeader(address: Address, object: ObjectBytes, nowMs: number): boolean {
     const deadlineMs = lastDeadlineMs(object, nowMs + this.skewMs());
-    if (deadlineMs === 0 || deadlineMs < nowMs - WORK_MS_MAX) return false;
+    if (deadlineMs === 0) return false;
     const { features, quorum } = this.routing;
+    if (deadlineMs < nowMs - wallSpanMs(quorum.world.clock, WORK_MS_MAX)) return false;
     if (!features.has('leaderExpiry') || !isLinearizable(quorum.keyspaces.ofRow(address), placementOf(quorum, address)))
       return false;
     const fingerprint = versionFingerprint(object);

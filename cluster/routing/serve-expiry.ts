@@ -5,6 +5,7 @@ import { decode, encode } from '../bytes/codecs.js';
 import { Job } from '../executor/job.js';
 import type { Tx } from '../executor/tx.js';
 import type { Failure } from '../failure.js';
+import { wallSpanMs } from '../ports/clock.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { isLeader, placementOf } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
@@ -52,8 +53,9 @@ function peekIfHeldLater(
   nowMs: number,
 ): ObjectBytes | undefined {
   const sinceUs = table.busySinceUs(address.name);
-  if (sinceUs === undefined || sinceUs <= (quorum.world.clock.advancedAtUs ?? -1)) return undefined;
-  const sinceMs = nowMs - Math.ceil((quorum.world.clock.monotonicUs() - sinceUs) / 1000);
+  if (sinceUs === undefined) return undefined;
+  const { clock } = quorum.world;
+  const sinceMs = nowMs - wallSpanMs(clock, Math.ceil((clock.monotonicUs() - sinceUs) / 1000));
   const held = peekAsLeader(quorum, address);
   return held !== undefined && lastDeadlineMs(held, nowMs) < sinceMs ? held : undefined;
 }

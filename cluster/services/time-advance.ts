@@ -5,14 +5,17 @@
  * The wall clock and the hybrid clock jump together. The monotonic clock, which times failure detection, leases and
  * locks, does not move, and nodes go on comparing their system clocks. The hybrid clock records the jump as a leap, so
  * tombstones, hints and downtimes do not age.
+ *
+ * All nodes jump at one instant, because a node that lagged would revive the keys that another has shown as expired.
+ * A prepared node therefore checks for that instant whenever it reads the wall clock.
  */
 import type { ClientTimers } from '../membership/clocks/client-timers.js';
 import type { WallClock } from '../membership/clocks/wall-clock.js';
 import { endOfTick, sleep, type Timers } from '../ports/timers.js';
 import { COUNTERS_PER_MS, type HybridClock } from '../versioning/hybrid-clock.js';
 
-/** Every node must finish a phase before any begins the next. */
-export const ADVANCE_PHASES = ['prepare', 'jump', 'expire', 'deliver'] as const;
+/** The phases after the jump. Every node must finish one before any begins the next. */
+export const ADVANCE_PHASES = ['expire', 'deliver'] as const;
 export type AdvancePhase = (typeof ADVANCE_PHASES)[number];
 
 /** The wall clocks of one machine's processes differ by their rounding. */
@@ -30,39 +33,38 @@ export interface AdvanceDependencies {
 }
 
 export class TimeAdvance {
-  /** Set from `prepare` until the jump. */
-  #totalMs: number | undefined;
-
   constructor(private readonly deps: AdvanceDependencies) {
     // A write of a node that has jumped can arrive first. A TTL records the difference between the two clocks, so one
     // must not jump without the other.
-    deps.hybridClock.onLeap(() => this.#jump());
+    deps.hybridClock.onLeap(() => deps.clock.beforeReading?.());
   }
 
-  /** `totalMs` is the sum of all advances, including this one. */
-  async run(phase: AdvancePhase, totalMs: number): Promise<void> {
+  /**
+   * `totalMs` is the sum of all advances, including this one. `isDue` must become true for all nodes at once, and only
+   * after all are prepared.
+   */
+  async prepare(totalMs: number, isDue: () => boolean): Promise<void> {
+    const { clock, hybridClock, timers } = this.deps;
+    // Requests that have already arrived begin at the old time.
+    await sleep(timers, 0);
+    clock.beforeReading = () => {
+      if (!isDue()) return;
+      clock.beforeReading = undefined;
+      clock.advance(totalMs);
+      hybridClock.advanceTo(clock.nowMs() * COUNTERS_PER_MS);
+    };
+    await sleep(timers, 0);
+  }
+
+  async run(phase: AdvancePhase): Promise<void> {
     const { clientTimers, clock, deliver, expirySteps, timers } = this.deps;
-    if (phase === 'prepare') {
-      // Requests that have already arrived begin at the old time.
-      await sleep(timers, 0);
-      this.#totalMs = totalMs;
-      clock.advancedAtUs = Number.POSITIVE_INFINITY;
-    } else if (phase === 'jump') this.#jump();
-    else if (phase === 'expire') {
+    if (phase === 'expire') {
+      clock.beforeReading?.();
       await sleep(timers, ROUNDING_MS);
       await clientTimers.catchUp();
       for (const step of expirySteps) await endOfTick(timers).then(step);
     } else await deliver();
     // Replies and messages are written at the end of the tick.
     await sleep(timers, 0);
-  }
-
-  #jump(): void {
-    const { clock, hybridClock } = this.deps;
-    if (this.#totalMs === undefined) return;
-    clock.advancedMs = this.#totalMs;
-    clock.advancedAtUs = clock.monotonicUs();
-    this.#totalMs = undefined;
-    hybridClock.advanceTo(clock.nowMs() * COUNTERS_PER_MS);
   }
 }

@@ -1,5 +1,6 @@
 /** The node's side of `start()`: a server that obeys its parent process, and ends with it. */
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ClusterNode } from '../../cluster/node.js';
@@ -73,8 +74,12 @@ class ControlledNode implements NodeControl {
     throw new Error(`advanceTime() cannot move the time of ${who}, which this start() has not started`);
   }
 
-  async advance(phase: AdvancePhase, totalMs: number): Promise<void> {
-    await this.#running().node.timeAdvance.run(phase, totalMs);
+  async prepareAdvance(totalMs: number, pendingPath: string): Promise<void> {
+    await this.#running().node.timeAdvance.prepare(totalMs, () => !existsSync(pendingPath));
+  }
+
+  async advance(phase: AdvancePhase): Promise<void> {
+    await this.#running().node.timeAdvance.run(phase);
   }
 
   async cutOff(separated: readonly NodeId[]): Promise<void> {

@@ -29,7 +29,7 @@ export class LocalCluster {
   #stopping: Promise<void> | undefined;
 
   private constructor(private readonly plan: StartPlan) {
-    this.#time = new AdvancedTime(plan.keepsData ? plan.root : undefined, plan.hasData);
+    this.#time = new AdvancedTime(plan);
   }
 
   static async start(options: unknown): Promise<LocalCluster> {
@@ -72,9 +72,10 @@ export class LocalCluster {
   advanceTime(ms: unknown): Promise<void> {
     return this.#change(async () => {
       await this.#onSurviving((child) => child.call('checkOwned', this.#ids));
-      this.#time.add(ms);
-      for (const phase of ADVANCE_PHASES)
-        await this.#onSurviving((child) => child.call('advance', phase, this.#time.totalMs));
+      await this.#time.add(ms, (totalMs, pendingPath) =>
+        this.#onSurviving((child) => child.call('prepareAdvance', totalMs, pendingPath)),
+      );
+      for (const phase of ADVANCE_PHASES) await this.#onSurviving((child) => child.call('advance', phase));
     });
   }
 

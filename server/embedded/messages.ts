@@ -22,8 +22,9 @@ export interface NodeControl {
   load(path: string): Promise<void>;
   /** Throws if the node shares its data with a linked site, or with a node that is not in `own`. */
   checkOwned(own: readonly NodeId[]): Promise<void>;
-  /** See `TimeAdvance.run`. */
-  advance(phase: AdvancePhase, totalMs: number): Promise<void>;
+  /** See `TimeAdvance.prepare`. The advance is due once no file is at `pendingPath`. */
+  prepareAdvance(totalMs: number, pendingPath: string): Promise<void>;
+  advance(phase: AdvancePhase): Promise<void>;
   /** Drops the traffic with exactly these nodes. */
   cutOff(separated: readonly NodeId[]): Promise<void>;
   /** Resolves once the node has links to `present` and none to `absent`. If none is absent, it must be healthy too. */

@@ -199,6 +199,26 @@ test.serial('under load, the nodes notice no advance, and lose no write', async 
   t.notRegex(readFileSync(logfile, 'utf8').slice(logged.length), /reachable|clock|timestamp/);
 });
 
+test.serial('once a node has shown a key as expired, no other node still has it', async (t) => {
+  const { nodes, advanceTime } = await started(t, { nodes: 3 });
+  const clients = await Promise.all(nodes.map((node) => connect(t, node)));
+  const keys = [...'abcdef'];
+  const returned: string[] = [];
+  for (let round = 0; round < 50; round++) {
+    await Promise.all(keys.map((key) => clients[0].set(key, 'v', 'PX', HOUR_MS)));
+    let hasExpired = false;
+    const poll = async (client: Redis, key: string): Promise<void> => {
+      for (let isLive = true; isLive; hasExpired ||= !isLive) {
+        const wasExpired = hasExpired;
+        isLive = (await client.get(key)) !== null;
+        if (isLive && wasExpired) returned.push(`${key} in round ${round}`);
+      }
+    };
+    await Promise.all([advanceTime(DAY_MS), ...clients.flatMap((client) => keys.map((key) => poll(client, key)))]);
+  }
+  t.deepEqual(returned, []);
+});
+
 test.serial('a node that was down or cut off gets the time, and so does the next start', async (t) => {
   const dir = scratchDir(t);
   const logfile = join(dir, 'log');

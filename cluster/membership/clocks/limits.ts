@@ -14,6 +14,9 @@ export const SAMPLES_KEPT = 4;
 /** Older samples are ignored. In clusters of up to 200 nodes, every peer is polled within this time. */
 export const SAMPLE_TTL_US = 150_000_000;
 
+/** Beyond this many advances of time, the oldest two count as one, at the time of the later. */
+export const ADVANCES_KEPT = 64;
+
 /** At startup: the timeout for fetching the time from peers, and the maximum peers queried. */
 export const STARTUP_TIMEOUT_MS = 500;
 export const STARTUP_PEERS_MAX = 9;

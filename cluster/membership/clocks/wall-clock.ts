@@ -7,7 +7,7 @@
  */
 import type { Clock } from '../../ports/clock.js';
 import type { NodeId } from '../../ring/ring.js';
-import { SAMPLE_TTL_US, SAMPLES_KEPT, SKEW_US_MAX } from './limits.js';
+import { ADVANCES_KEPT, SAMPLE_TTL_US, SAMPLES_KEPT, SKEW_US_MAX } from './limits.js';
 
 /** One reading of a peer's clock. */
 interface Sample {
@@ -18,6 +18,14 @@ interface Sample {
   readonly atUs: number;
 }
 
+/** An advance of time by a test. */
+interface Advance {
+  /** Monotonic time. */
+  readonly atUs: number;
+  /** The sum of the earlier advances. */
+  readonly beforeMs: number;
+}
+
 /** The assessment of the system clock. 'undecided' means that the nodes' clocks differ and no majority agrees. */
 export type ClockVerdict = 'right' | 'wrong' | 'undecided';
 
@@ -25,7 +33,10 @@ export type ClockVerdict = 'right' | 'wrong' | 'undecided';
 const RESOLUTION_US = 2_000;
 
 export class WallClock implements Clock {
-  advancedAtUs = Number.NEGATIVE_INFINITY;
+  /** Set while an advance of time is pending, which it may then apply. */
+  beforeReading: (() => void) | undefined = undefined;
+  /** Oldest first. */
+  readonly #advances: Advance[] = [];
   readonly #samples = new Map<NodeId, readonly Sample[]>();
   /** This clock's offset from the monotonic clock. */
   #offsetUs: number;
@@ -47,12 +58,33 @@ export class WallClock implements Clock {
 
   /** HOT PATH. */
   nowMs(): number {
+    this.beforeReading?.();
     return Math.floor((this.machine.monotonicUs() + this.#offsetUs) / 1000) + this.advancedMs;
   }
 
   /** HOT PATH. */
   monotonicUs(): number {
     return this.machine.monotonicUs();
+  }
+
+  get advancedAtUs(): number {
+    return this.#advances.at(-1)?.atUs ?? Number.NEGATIVE_INFINITY;
+  }
+
+  /** HOT PATH. */
+  advancedWithinMs(realMs: number): number {
+    if (this.#advances.length === 0) return 0;
+    const sinceUs = this.monotonicUs() - realMs * 1000;
+    for (const { atUs, beforeMs } of this.#advances) if (atUs >= sinceUs) return this.advancedMs - beforeMs;
+    return 0;
+  }
+
+  /** `totalMs` is the sum of all advances, including this one. */
+  advance(totalMs: number): void {
+    const advances = this.#advances;
+    advances.push({ atUs: this.monotonicUs(), beforeMs: this.advancedMs });
+    if (advances.length > ADVANCES_KEPT) advances.splice(0, 2, { ...advances[0], atUs: advances[1].atUs });
+    this.advancedMs = totalMs;
   }
 
   /** HOT PATH. The most by which a peer's wall clock may differ from this one, including the error of measurement. */

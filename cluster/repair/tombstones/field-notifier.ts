@@ -10,11 +10,13 @@
 import { ElementExpiries } from '../../collections/element-expiries.js';
 import { hiddenBy } from '../../collections/element-rows.js';
 import type { CollectionEnd, ExpiryVerdicts } from '../../executor/expiry-verdicts.js';
+import { wallSpanMs } from '../../ports/clock.js';
 import type { Timer } from '../../ports/timers.js';
 import type { QuorumDependencies } from '../../quorum/dependencies.js';
 import { isLeader } from '../../quorum/key-placement.js';
 import { type Address, elementName, isElement } from '../../ring/address.js';
 import type { Entry } from '../../storage/cache/entry.js';
+import { LATE_EXPIRY_MS } from '../../storage/counts/limits.js';
 import { siblingExpiryMs, siblingKind, siblingsIn } from '../../versioning/codec.js';
 import { decodeCollection, typeRowOf } from '../../versioning/collection.js';
 import { strippedDeadlineMs } from '../../versioning/deadlines.js';
@@ -147,7 +149,7 @@ export class FieldNotifier {
       if (this.#recent.has(owner.name, name, expiryMs) || this.#endedBefore(owner, dot, expiryMs, nowMs)) continue;
       this.#expiredOf(owner).fields.push(name);
     }
-    this.#recent.trim(nowMs);
+    this.#recent.trim(nowMs - wallSpanMs(this.node.world.clock, LATE_EXPIRY_MS));
     const all = this.#expired;
     this.#expired = new Map();
     for (const { address, fields, isEmptied } of all.values()) {

@@ -1,4 +1,3 @@
-import { LATE_EXPIRY_MS } from '../../storage/counts/limits.js';
 import { RECENT_FIELDS_MAX } from './limits.js';
 
 /**
@@ -31,9 +30,9 @@ export class RecentExpiries {
     this.#fields.delete(nameOf(hash, field, expiryMs));
   }
 
-  /** Forgets the fields that expired too long ago for a slow write to bring them, and the oldest beyond the cap. */
-  trim(nowMs: number): void {
-    this.#sinceMs = Math.max(this.#sinceMs, nowMs - LATE_EXPIRY_MS);
+  /** Forgets the deadlines up to `oldMs`, which no slow write can bring any more, and the oldest beyond the cap. */
+  trim(oldMs: number): void {
+    this.#sinceMs = Math.max(this.#sinceMs, oldMs);
     for (const [name, expiryMs] of this.#fields) {
       if (expiryMs > this.#sinceMs && this.#fields.size <= RECENT_FIELDS_MAX) return;
       this.#fields.delete(name);

@@ -1,3 +1,4 @@
+import { type Clock, wallSpanMs } from '../../ports/clock.js';
 import { type Address, isElement, type KeyCursor } from '../../ring/address.js';
 import { siblingExpiryMs } from '../../versioning/codec.js';
 import { dotAt, newestLiveSibling, siblingsOffset } from '../../versioning/encoded.js';
@@ -28,7 +29,7 @@ export class ExpiryStats {
   readonly #walks = new Map<number, Iterator<Entry>>();
 
   constructor(
-    private readonly nowMs: () => number,
+    private readonly clock: Pick<Clock, 'nowMs' | 'advancedWithinMs'>,
     private readonly entriesOf: (db: number) => Iterable<Entry>,
     private readonly isFlushed: (db: number, record: Buffer) => boolean,
   ) {}
@@ -39,7 +40,7 @@ export class ExpiryStats {
     if (isField && this.onFieldExpired === undefined) return;
     const expiryMs = recordExpiryMs(record);
     // A merge can replace the record by one with the same expired value. That does not count.
-    if (expiryMs > this.nowMs() || (next !== undefined && recordExpiryMs(next) === expiryMs)) return;
+    if (expiryMs > this.clock.nowMs() || (next !== undefined && recordExpiryMs(next) === expiryMs)) return;
     if (isField) this.onFieldExpired?.(key.address, expiryMs, dotAt(record, newestLiveSibling(record, 0)));
     else {
       this.expired++;
@@ -50,7 +51,7 @@ export class ExpiryStats {
   /** Called when `object` expired before it could be stored, so that its tombstone replaces `record`. */
   recordLateArrival(address: Address, record: Buffer | undefined, object: Buffer): void {
     const expiryMs = recordExpiryMs(object);
-    if (expiryMs <= this.nowMs() - LATE_EXPIRY_MS) return;
+    if (expiryMs <= this.clock.nowMs() - wallSpanMs(this.clock, LATE_EXPIRY_MS)) return;
     // An earlier version with this expiry is counted by `recordRemoval`. If the record is its tombstone, a read may
     // have brought that from another replica, so the listener may not know yet.
     const isSame = record !== undefined && siblingExpiryMs(record, siblingsOffset(record)) === expiryMs;
@@ -64,7 +65,7 @@ export class ExpiryStats {
    * keys, resuming where the previous call stopped.
    */
   averageTtlMs(db: number): number {
-    const nowMs = this.nowMs();
+    const nowMs = this.clock.nowMs();
     let sumMs = 0;
     let count = 0;
     for (let step = 0; step < EXPIRY_SAMPLE_STEPS; step++) {

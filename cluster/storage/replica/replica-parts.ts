@@ -69,7 +69,7 @@ export function assembleReplica(
   const savedCounts = new SavedCounts(world, store, counts, watermarks, partitionCount);
   const filterRebuilder = new FilterRebuilder(world, store, cache, partitionCount);
   const expiry = new ExpiryStats(
-    () => world.clock.nowMs(),
+    world.clock,
     (db) => cache.entriesOf(db),
     (db, record) => watermarks.isFlushed(db, record),
   );

@@ -8,22 +8,10 @@ import { call } from '../commits/commit-stage.js';
 import type { Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { holdJob } from './held-job.js';
+import { listenToExpiries } from './listen-to-expiries.js';
 import { simulateOrder } from './order/run.js';
-import type { Stage } from './stage.js';
 
 const MS = 1_000;
-
-/** Returns a list to which the names of expiry events are added. */
-async function listen(stage: Stage, machine = stage.origins[0]): Promise<string[]> {
-  const events: string[] = [];
-  const client = await stage.connect([machine]);
-  client.onPush = ([kind, channel]) => void (`${kind}` === 'message' && events.push(`${channel}`.split(':')[1]));
-  await client.call('CONFIG', 'SET', 'notify-keyspace-events', 'Exh');
-  await client.call('HELLO', 3);
-  for (const name of ['expired', 'hexpired']) void client.call('SUBSCRIBE', `__keyevent@0__:${name}`);
-  await stage.sleep(100 * MS);
-  return events;
-}
 
 const STRING: Command[] = [['SET', 'k', 'v', 'PX', 200]];
 const hashOf = (others: number): Command[] => [
@@ -75,7 +63,7 @@ const CASES: readonly [name: string, setUp: Command[], command: string[], isLate
 for (const [name, setUp, command, isLate, expected] of CASES) {
   test.serial(`a job that ${name} leads to ${expected[0] ?? 'no event'}`, async (t) => {
     await onHealthyCluster(3, SEED, async (stage) => {
-      const events = await listen(stage);
+      const events = await listenToExpiries(stage);
       const client = await stage.connect();
       const leader = stage.leaderOf('k');
       for (const machine of [leader, stage.origins.find((other) => other !== leader) ?? leader]) {
@@ -103,7 +91,7 @@ const REPLACEMENTS: Readonly<Record<string, readonly Command[]>> = {
 for (const [name, commands] of Object.entries(REPLACEMENTS)) {
   test.serial(`a field of a large hash does not expire once ${name} put another in its place`, async (t) => {
     await onHealthyCluster(3, SEED, async (stage) => {
-      const events = await listen(stage);
+      const events = await listenToExpiries(stage);
       for (const machine of stage.origins) {
         const client = await stage.connect([machine]);
         // The shorter TTLs end before the old rows are swept.
@@ -130,7 +118,7 @@ for (const [name, commands] of Object.entries(REPLACEMENTS)) {
 
 test.serial('a job that overwrites a key before any replica has noticed its expiry leads to one event', async (t) => {
   await onHealthyCluster(3, SEED, async (stage) => {
-    const events = await listen(stage);
+    const events = await listenToExpiries(stage);
     for (const machine of stage.origins) {
       await stage.callAt(machine, ['SET', 'k', 'v', 'PX', 20]);
       await stage.sleep(25 * MS);
@@ -144,7 +132,7 @@ test.serial('a job that overwrites a key before any replica has noticed its expi
 test.serial('an expiry is announced if the leader fails while the key is locked', async (t) => {
   await onHealthyCluster(3, SEED, async (stage) => {
     const leader = stage.leaderOf('k');
-    const events = await listen(
+    const events = await listenToExpiries(
       stage,
       stage.origins.find((other) => other !== leader),
     );
@@ -161,7 +149,7 @@ test.serial(
   'a key that expires during its commit is announced, also if a read brings its tombstone first',
   async (t) => {
     await onHealthyCluster(3, SEED, async (stage) => {
-      const events = await listen(stage);
+      const events = await listenToExpiries(stage);
       const leader = stage.leaderOf('k');
       const others = stage.origins.filter((other) => other !== leader);
       const finish = await holdJob(leader, 'k');
@@ -220,7 +208,7 @@ for (const [title, run] of Object.entries(RACES))
 
 test.serial('a large hash whose TTL passes between its write and the unlock gets its event', async (t) => {
   await onHealthyCluster(1, SEED, async (stage) => {
-    const events = await listen(stage);
+    const events = await listenToExpiries(stage);
     const [machine] = stage.origins;
     const { node } = machine;
     assert(node !== undefined);
@@ -245,7 +233,7 @@ const BRIEF_WRITES: readonly [name: string, others: number, write: (ms: string) 
 for (const [name, others, write] of BRIEF_WRITES) {
   test.serial(`a ${name} that expires within the batch that wrote it is replaced, and gets its event`, async (t) => {
     await onHealthyCluster(1, SEED, async (stage) => {
-      const events = await listen(stage);
+      const events = await listenToExpiries(stage);
       const [machine] = stage.origins;
       const { node } = machine;
       assert(node !== undefined);

@@ -23,6 +23,8 @@ export interface Workload {
 
 export class Stage {
   readonly faults: Fault[] = [];
+  /** The advances of time so far: when each took effect, and the sum that it reached. */
+  readonly advances: { readonly atUs: number; readonly totalMs: number }[] = [];
   /** Whether each key has one leader at a time, which knows all acknowledged writes. */
   readonly isOrdered: boolean;
   /** Leads more keys, and suffers more faults, than the other machines. */

@@ -1,5 +1,7 @@
 import test from 'ava';
+import { ADVANCES_KEPT } from '../../../../../cluster/membership/clocks/limits.js';
 import { WallClock } from '../../../../../cluster/membership/clocks/wall-clock.js';
+import { wallSpanMs } from '../../../../../cluster/ports/clock.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
 
 const START_MS = 1_700_000_000_000;
@@ -153,4 +155,17 @@ test('the clock of a removed peer no longer counts', (t) => {
   node.clock.check();
   t.is(node.clock.verdict, 'right');
   t.is(node.clock.aheadMs('b' as NodeId), undefined);
+});
+
+test('a span of real time includes the advances within it, and never too few of many', (t) => {
+  const node = new Node();
+  const { clock } = node;
+  t.is(wallSpanMs(clock, 50), 50);
+  for (let count = 1; count <= 2 * ADVANCES_KEPT; count++) {
+    clock.advance(count * MINUTE_MS);
+    node.advance(10);
+  }
+  t.is(wallSpanMs(clock, 5), 5);
+  t.is(wallSpanMs(clock, 25), 25 + 2 * MINUTE_MS);
+  t.is(clock.advancedWithinMs(10 * (ADVANCES_KEPT + 1)), clock.advancedMs);
 });

@@ -32,7 +32,7 @@ function entryOf(index: number, expiryMs: number): Entry {
 
 test('a key counts as expired when its record is removed after expiry, but not when the same value is merged', (t) => {
   const stats = new ExpiryStats(
-    () => NOW_MS,
+    { nowMs: () => NOW_MS },
     () => [],
     () => false,
   );
@@ -53,7 +53,7 @@ test('a key counts as expired when its record is removed after expiry, but not w
 test('the average TTL is sampled from keys that have one', (t) => {
   const entries = [entryOf(0, 0), entryOf(1, NOW_MS + 1000), entryOf(2, NOW_MS + 3000), entryOf(3, NOW_MS - 5)];
   const stats = new ExpiryStats(
-    () => NOW_MS,
+    { nowMs: () => NOW_MS },
     (db) => (db === 0 ? entries : []),
     () => false,
   );
@@ -66,7 +66,7 @@ test('a flush discards the average TTL, and flushed records are not sampled agai
   const entries = [entryOf(0, NOW_MS + 9000), entryOf(1, NOW_MS + 1000)];
   const flushed: Buffer[] = [];
   const stats = new ExpiryStats(
-    () => NOW_MS,
+    { nowMs: () => NOW_MS },
     () => entries,
     (_db, record) => flushed.some((one) => one.equals(record)),
   );
@@ -84,11 +84,7 @@ test('a TTL sample visits a bounded number of keys, and the next one resumes the
       yield entryOf(index, index < EXPIRY_SAMPLE_STEPS ? 0 : NOW_MS + 700);
     }
   }
-  const stats = new ExpiryStats(
-    () => NOW_MS,
-    many,
-    () => false,
-  );
+  const stats = new ExpiryStats({ nowMs: () => NOW_MS }, many, () => false);
   t.is(stats.averageTtlMs(0), 0);
   t.is(visited, EXPIRY_SAMPLE_STEPS);
   t.is(stats.averageTtlMs(0), 700);
