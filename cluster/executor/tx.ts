@@ -91,7 +91,7 @@ export class Tx implements Keys, CommandRun {
   onEnd: (() => void) | undefined;
   /** The slot of the most recently accessed key. */
   lastSlot: Slot | undefined;
-  /** The slots that a program has accessed. */
+  /** The slots that a program has accessed, or that of a single-key command on a many-row collection. */
   readonly used: Slot[] = [];
   readonly runsOf: object;
   readonly batch: Batch;
@@ -343,7 +343,9 @@ export class Tx implements Keys, CommandRun {
     const workMs = command.argumentCount * COST_MS.argument;
     if (isLongWork(workMs)) this.#expectWork(workMs);
     const slot = this.#slot(address, command);
-    return slot === undefined ? undefined : runCommand(this, slot, command);
+    if (slot === undefined) return undefined;
+    if (this.isSingleKey && slot.isManyRows) this.used[0] = slot;
+    return runCommand(this, slot, command);
   }
 
   /** The commit of a command with many arguments has long steps too. */

@@ -1,6 +1,7 @@
 /** Tests that reads and jobs on all nodes agree with a key's leader about when the key or a field expires. */
 import assert from 'node:assert/strict';
 import test from 'ava';
+import { Batch } from '../../../cluster/executor/batch.js';
 import type { TransactionBody } from '../../../cluster/executor/keys.js';
 import { EXPIRING_ROWS_BYTES_MAX } from '../../../cluster/executor/limits.js';
 import { toRead } from '../../../cluster/executor/locked-key.js';
@@ -10,6 +11,7 @@ import { call } from '../commits/commit-stage.js';
 import { ROW } from '../fixtures/small-cluster.js';
 import { stubMethod } from '../fixtures/stub-method.js';
 import type { Machine } from '../world/machine.js';
+import { advanceTime } from './advances.js';
 import type { Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { holdJob } from './held-job.js';
@@ -364,4 +366,25 @@ test.serial('no read misses a strict key that is renewed just in time', async (t
     t.is(outcomes.size, 2, 'some renewals are in time, and some are late');
   };
   await onHealthyCluster(3, SEED, play, ROW, {}, { hasExactClocks: true, strictPrefix: 'k' });
+});
+
+test.serial('a plain command that loads a large hash sees its fields and their TTLs at one instant', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const leader = stage.leaderOf('k');
+    await stage.callAt(leader, ['HSET', 'k', 'f', 'v', ...Array.from({ length: 3_000 }, (_, at) => at)]);
+    await stage.callAt(leader, ['HEXPIRE', 'k', 600, 'FIELDS', 1, 'f']);
+    await stage.cluster.stop(leader);
+    leader.start();
+    await stage.sleep(30_000 * MS);
+    const { load } = Batch.prototype;
+    stubMethod(t, Batch.prototype, 'load', async function (this: Batch, ...args) {
+      const failure = await load.apply(this, args);
+      void advanceTime(stage, 3_600_000);
+      await stage.sleep(20 * MS);
+      return failure;
+    });
+    const { value } = await stage.callAt(leader, ['HSETEX', 'k', 'FXX', 'EX', 600, 'FIELDS', 1, 'f', 'w']);
+    t.true(stage.advances.length > 0);
+    t.is((await stage.callAt(leader, ['HGET', 'k', 'f'])).value, null, `HSETEX has returned ${value}`);
+  });
 });
