@@ -51,7 +51,8 @@ class Kind {
 
 /** @param seconds measurement time per transaction kind, and also the total warm-up time */
 export async function measureTimes(seconds: number): Promise<ServiceTimes> {
-  const cluster = await startCluster(NODES, QUORUM, ['--durability', 'buffer']);
+  // With neighbour placement, the origin node would replicate all the keys that its two neighbours lead.
+  const cluster = await startCluster(NODES, QUORUM, ['--durability', 'buffer', '--placement', 'scattered']);
   const [origin = 0, ...others] = cluster.ports;
   const tags = await tagsOf(origin, others);
   const one = new Kind(tags.slice(0, 1), 1);
