@@ -25,16 +25,25 @@ export function othersUs(
   own.add(self);
   for (const { pid, parent } of [...before, ...after])
     if (lineOf(parent).some((ancestor) => own.has(ancestor))) own.add(pid);
+  const hasKernelThreads = parents.get(KERNEL_THREADS_PID) === 0;
+  const [earlier, later] = [before, after].map((all) => {
+    const others = all.filter(
+      ({ pid, parent }) => !own.has(pid) && !(hasKernelThreads && parent === KERNEL_THREADS_PID),
+    );
+    return new Map(others.map((each) => [each.pid, each]));
+  });
   // Our ancestors reap our orphans, so the time of their exited children may be ours.
   const ancestors = lineOf(self);
-  const totalUs = (all: readonly ProcessTimes[]): number =>
-    all
-      .filter(({ pid, parent }) => !own.has(pid) && parent !== KERNEL_THREADS_PID)
-      .reduce((sum, each) => sum + each.ownUs + (ancestors.includes(each.pid) ? 0 : each.exitedChildrenUs), 0);
-  const usedUs = Math.max(0, totalUs(after) - totalUs(before));
+  let [runningUs, exitedUs] = [0, 0];
+  for (const [pid, { ownUs, exitedChildrenUs }] of later) {
+    runningUs += ownUs - (earlier.get(pid)?.ownUs ?? 0);
+    if (!ancestors.includes(pid)) exitedUs += exitedChildrenUs - (earlier.get(pid)?.exitedChildrenUs ?? 0);
+  }
+  // A parent inherits the whole time of an exited child, of which earlier intervals have counted a part.
+  for (const [pid, { ownUs, exitedChildrenUs }] of earlier) if (!later.has(pid)) exitedUs -= ownUs + exitedChildrenUs;
   // The kernel reuses the ids of processes that have ended.
   for (const pid of own) if (!after.some((each) => each.pid === pid)) own.delete(pid);
-  return usedUs;
+  return runningUs + Math.max(0, exitedUs);
 }
 
 /** `samples` are the cores that other processes used in each interval. Returns why that is too much, if it is. */
@@ -48,11 +57,12 @@ export function busyReason(samples: readonly number[]): string | undefined {
 export async function busyDuring<T>(work: () => Promise<T>): Promise<[result: T, reason: string | undefined]> {
   const own = new Set<number>();
   const samples: number[] = [];
-  let before = allProcessTimes();
+  let [before, beforeMs] = [allProcessTimes(), performance.now()];
   const sample = (): void => {
-    const after = allProcessTimes();
-    samples.push(othersUs(before, after, process.pid, own) / 1000 / SAMPLE_MS);
-    before = after;
+    const [after, afterMs] = [allProcessTimes(), performance.now()];
+    // The last interval is short, and a moment of activity in it is no burst.
+    samples.push(othersUs(before, after, process.pid, own) / 1000 / Math.max(SAMPLE_MS, afterMs - beforeMs));
+    [before, beforeMs] = [after, afterMs];
   };
   const timer = setInterval(sample, SAMPLE_MS);
   const result = await work().finally(() => clearInterval(timer));
