@@ -9,12 +9,7 @@ function rank(path) {
 }
 
 /** Test processes are short-lived: a large young heap from the start and a later optimising compiler save CPU time. */
-const V8_FLAGS = [
-  '--min-semi-space-size=16',
-  '--single-threaded-gc',
-  // Node 20 counts bytecode, later versions count calls.
-  process.versions.node.startsWith('20.') ? '--interrupt-budget=1000000' : '--invocation-count-for-turbofan=24000',
-];
+const V8_FLAGS = ['--min-semi-space-size=16', '--single-threaded-gc', '--invocation-count-for-turbofan=24000'];
 
 export default {
   // `npm test` writes the groups, and names the files to run: see scripts/setup/test-groups.mjs.

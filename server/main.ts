@@ -8,7 +8,13 @@ import { setFlagsFromString } from 'node:v8';
 import { subcommandOf } from './config/load-config.js';
 import { helpText } from './config/option-table.js';
 import { EMBEDDED } from './embedded/messages.js';
+import { isSupportedNode, NODE_REQUIREMENT } from './process/node-version.js';
 import { versionText } from './protocol/product-version.js';
+
+if (!isSupportedNode(process.version)) {
+  process.stderr.write(`cartwheel: ${NODE_REQUIREMENT} is required, but this is ${process.version}\n`);
+  process.exit(1);
+}
 
 // Reset this flag of the shebang, so that worker threads keep the default size.
 setFlagsFromString('--initial-old-space-size=0');
@@ -26,14 +32,10 @@ setFlagsFromString('--heap-growing-percent=100');
 // Keep the hidden classes of short-lived objects, because V8 discards all optimised code that uses a collected one.
 setFlagsFromString('--retain-maps-for-n-gc=1000000');
 // Make V8 optimise functions earlier than by default. A script call passes through hundreds of small functions, which
-// would otherwise stay slow for thousands of requests. The threshold is in executed bytecode on Node 20, and in calls
-// on later versions.
-const isNode20 = process.versions.node.startsWith('20.');
-setFlagsFromString(isNode20 ? '--interrupt-budget=40000' : '--invocation-count-for-turbofan=2000');
-// Keep optimised code small, which also shortens the warm-up: do not duplicate the first iteration of each loop and, on
-// Node 20, leave out the support for resizable ArrayBuffers, which the server does not use.
+// would otherwise stay slow for thousands of requests.
+setFlagsFromString('--invocation-count-for-turbofan=2000');
+// Keep optimised code small, which also shortens the warm-up: do not duplicate the first iteration of each loop.
 setFlagsFromString('--no-turbo-loop-peeling');
-if (isNode20) setFlagsFromString('--no-harmony-rab-gsab');
 
 const argv = process.argv.slice(2);
 const action = subcommandOf(argv);

@@ -1,6 +1,5 @@
 /** Splits programs into groups that can run independently. Each group keeps the order of its jobs. Pure. */
 
-import { addTo } from '../bytes/add-to.js';
 import type { Job } from './job.js';
 
 type Grouped = Pick<Job, 'client' | 'mayNeedMore' | 'keys'>;
@@ -27,11 +26,5 @@ export function byKeys<T extends Grouped>(jobs: readonly T[]): T[][] {
       lastUsers.set(name, at);
     }
   }
-  return groupBy(jobs, (_, at) => rootOf(at));
-}
-
-function groupBy<T>(all: readonly T[], keyOf: (one: T, at: number) => unknown): T[][] {
-  const groups = new Map<unknown, T[]>();
-  for (const [at, one] of all.entries()) addTo(groups, keyOf(one, at), one);
-  return [...groups.values()];
+  return [...Map.groupBy(jobs, (_, at) => rootOf(at)).values()];
 }

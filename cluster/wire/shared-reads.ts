@@ -123,7 +123,8 @@ export function connectShared(options: net.TcpNetConnectOpts, receiver: Receiver
 export function readingShared(accepted: net.Socket, allowHalfOpen: boolean): net.Socket {
   const handle = takeHandle(accepted);
   if (handle === undefined) return accepted.pause();
-  const options = { handle, allowHalfOpen, manualStart: true, onread: SHARED_READS };
+  // The constructor accepts any stream handle, although its type names only the public kind.
+  const options: object = { handle, allowHalfOpen, manualStart: true, onread: SHARED_READS };
   return deliverBeforeEnd(new net.Socket(options));
 }
 

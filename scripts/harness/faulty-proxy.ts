@@ -72,7 +72,7 @@ export class FaultyProxy {
   #accept(client: Socket): void {
     const target = connect({ host: '127.0.0.1', port: this.targetPort, allowHalfOpen: true });
     target.once('connect', () => this.sourcePorts.add(target.localPort));
-    client.on('data', (chunk) => this.onRequest(chunk));
+    client.on('data', (chunk: Buffer) => this.onRequest(chunk));
     this.#forward(client, target);
     this.#forward(target, client);
   }
@@ -81,7 +81,7 @@ export class FaultyProxy {
     this.#sockets.add(from.setNoDelay());
     const windowBytes = this.#delayMs === 0 ? 0 : WINDOW_BYTES;
     let inFlightBytes = 0;
-    from.on('data', (chunk) => {
+    from.on('data', (chunk: Buffer) => {
       inFlightBytes += chunk.length;
       if (inFlightBytes > windowBytes) from.pause();
       const release = (): void => {

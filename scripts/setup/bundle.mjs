@@ -45,7 +45,7 @@ export function bundle() {
     banner: { js: REQUIRE },
     platform: 'node',
     format: 'esm',
-    target: 'es2023',
+    target: 'node26',
     logLevel: 'warning',
     write: false,
     metafile: true,

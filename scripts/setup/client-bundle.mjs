@@ -29,7 +29,7 @@ await build({
   bundle: true,
   packages: 'external',
   platform: 'node',
-  target: 'es2022',
+  target: 'node26',
   format: 'cjs',
   define: { 'import.meta.url': '__filename' },
   footer: { js: IOREDIS_FOOTER },

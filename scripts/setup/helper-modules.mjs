@@ -42,7 +42,7 @@ export function writeHelper() {
 
 function bundle(source, output, options) {
   const files = { entryPoints: [join(ROOT, 'server', `${source}.ts`)], outfile: join(HELPER_DIR, output) };
-  const common = { bundle: true, packages: 'external', platform: 'node', target: 'es2022' };
+  const common = { bundle: true, packages: 'external', platform: 'node', target: 'node26' };
   require('esbuild').buildSync({ ...files, ...common, ...options });
 }
 

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { ROOT, runHere, SetupError } from './project.mjs';
 
-const NODE_MAJOR_MIN = 20;
+const NODE_MAJOR_MIN = 26;
 const PLATFORM = `${process.platform}-${process.arch}`;
 /** The binaries of the compiler and the bundler. They are optional packages, so npm may have skipped them. */
 const BUILD_TOOLS = [`@typescript/typescript-${PLATFORM}`, `@esbuild/${PLATFORM}`];

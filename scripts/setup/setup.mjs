@@ -47,10 +47,7 @@ export function buildPackage() {
   }
 }
 
-/**
- * Copies this platform's RocksDB library next to the program, so that packages include it. Before Node 22.18, npm skips
- * the library on install although it works there.
- */
+/** Copies this platform's RocksDB library next to the program, so that packages work with `--omit=optional` too. */
 function addLibrary() {
   for (const dir of libraryDirs()) cpSync(dir, join(PROGRAM_DIR, relative(ROOT, dir)), { recursive: true });
 }

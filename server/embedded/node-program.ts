@@ -1,10 +1,8 @@
 /** Finds the Node.js that runs the nodes. */
 import { spawnSync } from 'node:child_process';
 import { delimiter, resolve } from 'node:path';
+import { isSupportedNode, NODE_REQUIREMENT } from '../process/node-version.js';
 
-/** The same as `engines` in `package.json`. */
-const MAJOR_MIN = 20;
-const MINOR_MIN = 15;
 /** These report a version of Node.js too. Bun may even be on `PATH` under the name `node`. */
 const OTHER_RUNTIMES = ['bun', 'deno', 'electron'];
 const PROBE = `${JSON.stringify(OTHER_RUNTIMES)}.some((name) => process.versions[name]) || process.version`;
@@ -23,14 +21,13 @@ export function findNodeProgram(): string {
   for (const dir of new Set((process.env.PATH ?? '').split(delimiter).filter(Boolean))) {
     const program = resolve(dir, process.platform === 'win32' ? 'node.exe' : 'node');
     const options = { encoding: 'utf8', env: nodeEnvironment(), timeout: PROBE_MS_MAX } as const;
-    const version = /^v(\d+)\.(\d+)\.\d+/.exec(spawnSync(program, ['-p', PROBE], options).stdout ?? '');
+    const version = /^v\d+\.\d+\.\d+/.exec(spawnSync(program, ['-p', PROBE], options).stdout ?? '');
     if (version === null) continue;
-    const [major, minor] = version.slice(1).map(Number);
-    if (major > MAJOR_MIN || (major === MAJOR_MIN && minor >= MINOR_MIN)) return program;
+    if (isSupportedNode(version[0])) return program;
     outdated.push(`${program} is ${version[0]}`);
   }
   throw new Error(
-    `Cartwheel does not run on ${runtime}, so start() needs Node.js ${MAJOR_MIN}.${MINOR_MIN} or later on PATH: ` +
+    `Cartwheel does not run on ${runtime}, so start() needs ${NODE_REQUIREMENT} on PATH: ` +
       (outdated.join(', ') || 'there is none'),
   );
 }

@@ -8,9 +8,6 @@ declare global {
   }
 }
 
-/** Compilers use the second symbol where the first is missing, as in the sandboxes of test runners on Node.js 20. */
-const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose');
-
 /**
  * Server options by their names in the configuration file, such as `{ 'maxmemory-policy': 'allkeys-lru' }`. A boolean
  * means `yes` or `no`. An array repeats the option, as `keyspace` and `user` allow.
@@ -88,7 +85,7 @@ export async function start(options: StartOptions = {}): Promise<Cluster> {
     heal: () => cluster.partition(nodes.map(() => 0)),
     advanceTime: (ms) => cluster.advanceTime(ms),
     stop: () => cluster.stop(),
-    [ASYNC_DISPOSE]: () => cluster.stop(),
+    [Symbol.asyncDispose]: () => cluster.stop(),
   };
 }
 

@@ -25,7 +25,6 @@ function unloadableLines(loaderMessage: string): string[] {
   return [`RocksDB's native library cannot be loaded: ${loaderMessage}`, remedy];
 }
 
-/** Before Node 22.18, npm skips the library because its package requires a later version, although it works there. */
 function notInstalledLines(): string[] {
   const { optionalDependencies } = JSON.parse(readFileSync(PACKAGE_PATH, 'utf8')) as {
     readonly optionalDependencies: Readonly<Record<string, string>>;
@@ -37,7 +36,7 @@ function notInstalledLines(): string[] {
   const isClone = basename(dirname(dir)) !== 'node_modules';
   const command = isClone ? `ci --prefix ${dir}` : `install ${npmPrefixArgs(dir)} ${name}@${version}`;
   return [
-    "RocksDB's native library is not installed. npm skips it with --omit=optional, and before Node.js 22.18.",
+    "RocksDB's native library is not installed. npm skips it with --omit=optional.",
     `To install it, run: npm ${command} --include=optional`,
   ];
 }

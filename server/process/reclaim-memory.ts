@@ -86,8 +86,8 @@ export function startBufferLimiter(
 
 /**
  * Calls `collect` when a node falls idle after its heap or buffers have grown, as in a burst of clients. It replaces
- * V8's memory reducer, which also discards optimised code. Node.js 22 and 24 keep freed pages in a pool, so `release`
- * follows if much was freed and the process has not shrunk.
+ * V8's memory reducer, which also discards optimised code. V8 may keep freed pages in a pool, so `release` follows
+ * if much was freed and the process has not shrunk.
  */
 export function startIdleCollector(
   timers: Pick<Timers, 'every'>,

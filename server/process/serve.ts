@@ -63,15 +63,14 @@ export async function serve(
 }
 
 /**
- * Re-executes the program in this process if Node.js supports `execve`, and the configuration can be read again.
- * Otherwise exits with an error, so that a supervisor can restart it.
+ * Re-executes the program in this process if the configuration can be read again. Otherwise exits with an error,
+ * so that a supervisor can restart it.
  */
 function restartProcess(argv: readonly string[]): never {
   const { file, readsInput } = readCommandLine(argv);
   if (readsInput || (file !== undefined && isSpecialFile(file))) process.exit(EXIT_FAILED);
-  const execve: unknown = Reflect.get(process, 'execve');
   const args = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
-  if (typeof execve === 'function') Reflect.apply(execve, process, [process.execPath, args, process.env]);
+  process.execve?.(process.execPath, args, process.env);
   process.exit(EXIT_FAILED);
 }
 

@@ -142,7 +142,7 @@ export class LongScripts {
       Atomics.store(signal, 0, 1);
       Atomics.notify(signal, 0);
     };
-    worker.on('error', (error) => fail(`ERR the script was ended: ${error.message.replace(/[\r\n]/g, ' ')}`));
+    worker.on('error', (error: Error) => fail(`ERR the script was ended: ${error.message.replace(/[\r\n]/g, ' ')}`));
     mainPort.on('message', (request: WorkerRequest) => onRequest(request, respond));
     return () => {
       mainPort.close();

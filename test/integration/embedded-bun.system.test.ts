@@ -29,7 +29,7 @@ async function runWithPath(t: ExecutionContext, ...more: readonly string[]): Pro
   const [alias, old] = [join(dir, 'alias'), join(dir, 'old')];
   for (const folder of [alias, old]) mkdirSync(folder);
   symlinkSync(BUN, join(alias, 'node'));
-  writeFileSync(join(old, 'node'), '#!/bin/sh\necho v20.14.0\n', { mode: 0o755 });
+  writeFileSync(join(old, 'node'), '#!/bin/sh\necho v24.14.0\n', { mode: 0o755 });
   const path = [alias, old, dir, ...more].join(delimiter);
   const { code, output, errorOutput } = await runProgram('env', [
     `PATH=${path}`,
@@ -50,5 +50,5 @@ test.serial('under Bun, the nodes run on the first suitable Node.js', async (t) 
 });
 
 test.serial('without a suitable Node.js, start() rejects and says so', async (t) => {
-  t.regex(await runWithPath(t), /needs Node\.js 20\.15 or later on PATH: \S+\/old\/node is v20\.14\.0$/);
+  t.regex(await runWithPath(t), /needs Node\.js 26 or later on PATH: \S+\/old\/node is v24\.14\.0$/);
 });

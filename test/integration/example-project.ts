@@ -49,7 +49,7 @@ export class ExampleProject {
   static async install(dir: string, ...packages: readonly string[]): Promise<ExampleProject> {
     mkdirSync(dir);
     writeFileSync(join(dir, 'package.json'), '{ "private": true }');
-    const args = ['install', '--no-audit', '--no-fund', '--prefer-offline', '@types/node@20', ...packages];
+    const args = ['install', '--no-audit', '--no-fund', '--prefer-offline', '@types/node@26', ...packages];
     // This may download and compile, which takes as long as the network and the machine need.
     await promisify(execFile)('npm', args, { cwd: dir });
     return new ExampleProject(dir);

@@ -95,13 +95,7 @@ test.serial('a store that ran out of file descriptors is reopened with all ackno
     limitFiles(free + round);
     acknowledged.push(...(await fill(client, `${round}`)).acknowledged);
   }
-  const ended = node.ended();
   limitFiles(hardLimit ?? '');
-  // Older versions of Node.js lack `process.execve`, so the node exits instead of restarting in place.
-  if (!('execve' in process)) {
-    t.deepEqual(await ended, { code: 1, signal: null });
-    void node.launch();
-  }
   await waitUntil(
     'the data directory is reopened',
     READY_MS,

@@ -28,9 +28,8 @@ export function timesBetween(before: ThreadTimes, after: ThreadTimes): ThreadTim
   return new Map([...after].map(([name, us]) => [name, us - (before.get(name) ?? 0)]));
 }
 
-/** Node 20 names all its helper threads `node`. */
 function nameOf(comm: string): string {
-  return comm === 'node' ? "Node's other threads: V8's, and calls of RocksDB" : comm.replace(/[\d/]+$/, '');
+  return comm.replace(/[\d/]+$/, '');
 }
 
 function threadsOf(pid: number): string[] {

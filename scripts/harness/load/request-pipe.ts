@@ -33,7 +33,7 @@ export class RequestPipe {
       returnReply: (reply) => this.#end(false, undefined, reply),
       returnError: ({ message }) => this.#end(true, message),
     });
-    socket.on('data', (chunk) => parser.execute(chunk));
+    socket.on('data', (chunk: Buffer) => parser.execute(chunk));
     socket.on('error', () => undefined);
     socket.on('close', () => this.#close());
   }

@@ -4,7 +4,7 @@
  * fault.
  */
 import type { Redis } from 'ioredis';
-import { checkLocks, groupBy, type LockHold } from '../../../test/simulation/checkers/leader-checks.js';
+import { checkLocks, type LockHold } from '../../../test/simulation/checkers/leader-checks.js';
 import {
   checkLinearizable,
   checkSerializable,
@@ -175,7 +175,7 @@ export class StrictWorkload {
     const fenced = this.#lockHolds
       .filter(({ fence }) => fence !== undefined)
       .sort((one, other) => one.fromUs - other.fromUs);
-    return [...groupBy(fenced, ({ key }) => key).values()].flatMap((holds) =>
+    return [...Map.groupBy(fenced, ({ key }) => key).values()].flatMap((holds) =>
       holds.flatMap(({ key, fromUs, fence = 0 }, at) =>
         fence > (holds[at - 1]?.fence ?? 0) ? [] : `fencing token did not increase: ${key} at ${fromUs} µs`,
       ),

@@ -11,8 +11,8 @@ const V8_FLAGS = [
   '--max-semi-space-size=64',
   // Every core runs a worker, so helper threads would only add overhead.
   '--single-threaded-gc',
-  // Optimize only the hottest functions. Node 20 counts bytecode, later versions count calls.
-  process.versions.node.startsWith('20.') ? '--interrupt-budget=1000000' : '--invocation-count-for-turbofan=24000',
+  // Optimize only the hottest functions.
+  '--invocation-count-for-turbofan=24000',
 ];
 
 /**

@@ -22,7 +22,7 @@ export const CLIENT_OPTIONS = [
     'tcp-keepalive',
     integer(0, 2_147_483_647),
     300,
-    'Idle seconds before keepalive probes; 0 disables them. They fail after the same time again (ten seconds on Node.js 20 and 22).',
+    'Idle seconds before keepalive probes; 0 disables them. They fail after the same time again.',
     {
       mutable: true,
     },

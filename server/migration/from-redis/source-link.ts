@@ -61,7 +61,7 @@ export class SourceLink {
     this.#silence = setInterval(() => {
       if (!spool.isFull) socket.destroy(new Error('it has sent nothing for a minute'));
     }, IDLE_TIMEOUT_MS);
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       this.#silence.refresh();
       spool.add(chunk);
       if (spool.isFull) socket.pause();

@@ -10,11 +10,10 @@ interface LoopWork {
 
 const NO_WORK: LoopWork = { cycles: 0, busyUs: 0 };
 
-/** Reads the counters that libuv keeps anyway. Node.js exposes the number of cycles from version 20.18. */
+/** Reads the counters that libuv keeps anyway. */
 function workSince(start: LoopWork): LoopWork {
-  const { uvMetricsInfo }: { name: string; uvMetricsInfo?: { loopCount: number } } = performance.nodeTiming;
   return {
-    cycles: (uvMetricsInfo?.loopCount ?? 0) - start.cycles,
+    cycles: performance.nodeTiming.uvMetricsInfo.loopCount - start.cycles,
     busyUs: Math.round(performance.eventLoopUtilization().active * US_PER_MS) - start.busyUs,
   };
 }

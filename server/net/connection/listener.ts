@@ -143,10 +143,8 @@ export class ClientListener {
     const { keepAliveS } = this.limits;
     if (keepAliveS === 0) return;
     const idleMs = keepAliveS * MS_PER_S;
-    // Node.js 20 and 22 ignore the last two arguments, and drop an unresponsive client ten seconds after the first
-    // probe.
     const everyMs = Math.max(MS_PER_S, idleMs / KEEP_ALIVE_PROBES);
-    Reflect.apply(socket.setKeepAlive, socket, [true, idleMs, everyMs, KEEP_ALIVE_PROBES]);
+    socket.setKeepAlive(true, idleMs, everyMs, KEEP_ALIVE_PROBES);
   }
 
   #acceptPlain(accepted: net.Socket, path?: string): void {

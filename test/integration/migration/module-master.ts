@@ -117,7 +117,7 @@ export class ModuleMaster {
     const parser = new SourceParser();
     parser.push(Buffer.from('+CONTINUE\r\n'));
     socket.on('error', () => undefined);
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       for (const event of parser.push(chunk)) {
         if (event.kind === 'command') void this.#exclusively(() => this.#serve(connection, event.name, wordsOf(event)));
       }

@@ -31,7 +31,7 @@ export const END_OF_TOKEN = ';';
 
 /** Returns the violations. `final` has the final value of each key that exists. */
 export function checkOperations(operations: readonly Operation[], final: ReadonlyMap<string, string>): string[] {
-  return [...groupBy(operations, ({ key }) => key)].flatMap(([key, ofKey]) => {
+  return [...Map.groupBy(operations, ({ key }) => key)].flatMap(([key, ofKey]) => {
     const held = final.get(key) ?? '';
     return ofKey[0]?.kind === 'append' ? checkAppends(ofKey, held) : checkIncrements(key, ofKey, held);
   });
@@ -93,14 +93,4 @@ export function checkLocks(holds: readonly LockHold[]): string[] {
 
 function describe({ kind, token, key, by, startUs, endUs }: Operation): string {
   return `${kind} ${token} to ${key} by ${by} from ${startUs} to ${endUs} µs`;
-}
-
-export function groupBy<T>(items: readonly T[], nameOf: (item: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const group = groups.get(nameOf(item));
-    if (group === undefined) groups.set(nameOf(item), [item]);
-    else group.push(item);
-  }
-  return groups;
 }

@@ -2,7 +2,7 @@
  * Checks that a client history could have come from a single server that runs one operation at a time. Both checks are
  * pure, exact and fast, because every write has a unique value.
  */
-import { groupBy, type Outcome } from './leader-checks.js';
+import type { Outcome } from './leader-checks.js';
 
 export interface Timed {
   /** The client, for violation messages. */
@@ -34,13 +34,13 @@ const NEVER = Number.POSITIVE_INFINITY;
  * be required within that interval.
  */
 export function checkLinearizable(ops: readonly RegisterOp[]): string[] {
-  return [...groupBy(ops, ({ key }) => key)].flatMap(([key, all]) => {
+  return [...Map.groupBy(ops, ({ key }) => key)].flatMap(([key, all]) => {
     const first = { by: 'nobody', start: -NEVER, end: -NEVER, outcome: 'done', key, writes: true, value: '' } as const;
     const counted = [first, ...all].filter(
       ({ outcome, writes }) => outcome === 'done' || (writes && outcome === 'unknown'),
     );
     const wrong: string[] = [];
-    const zones = [...groupBy(counted, ({ value }) => value)].map(([value, sameValue]) => {
+    const zones = [...Map.groupBy(counted, ({ value }) => value)].map(([value, sameValue]) => {
       const from = Math.min(...sameValue.map(({ end, outcome }) => (outcome === 'done' ? end : NEVER)));
       const write = sameValue.find(({ writes }) => writes);
       if (write === undefined || from < write.start) wrong.push(`never written: ${key} was ${value} at ${from}`);

@@ -10,7 +10,7 @@ import type { Session } from '../../../cluster/routing/session.js';
 import { decodeObject } from '../../../cluster/versioning/codec.js';
 import { newestDot } from '../../../cluster/versioning/encoded.js';
 import { foldSiblings } from '../../../cluster/versioning/folded.js';
-import { groupBy, type Outcome } from '../checkers/leader-checks.js';
+import type { Outcome } from '../checkers/leader-checks.js';
 import {
   checkLinearizable,
   checkSerializable,
@@ -188,7 +188,7 @@ export class StrictClients {
 
   /** Checks that a holder never reappears after its lock was seen free or with a higher version counter. */
   #checkLocks(): string[] {
-    return [...groupBy(this.#locks, ({ key }) => key)].flatMap(([key, observations]) =>
+    return [...Map.groupBy(this.#locks, ({ key }) => key)].flatMap(([key, observations]) =>
       observations.flatMap(({ holder, start, reply = 0 }) => {
         const first = Math.min(...observations.flatMap((each) => (each.holder === holder ? each.end : [])));
         const isLater = (each: Ended<number>): boolean => each.start > first || (each.reply ?? 0) > reply;

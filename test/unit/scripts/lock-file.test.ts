@@ -2,20 +2,6 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 
-const LOCK = new URL('../../../../package-lock.json', import.meta.url);
-
-test('npm ci installs the RocksDB binary on every supported Node version', (t) => {
-  const { packages } = JSON.parse(readFileSync(LOCK, 'utf8')) as {
-    readonly packages: Readonly<Record<string, { readonly engines?: object }>>;
-  };
-  const binding = Object.entries(packages).filter(([path]) => path.includes('@harperfast/rocksdb-js'));
-  t.true(binding.length > 1);
-  const withEngines = binding.filter(([, { engines }]) => engines !== undefined).map(([path]) => path);
-  // These packages work on Node 20 but declare a later version, and npm skips optional packages whose `engines` do not
-  // match.
-  t.deepEqual(withEngines, [], 'remove "engines" from these in package-lock.json');
-});
-
 test('installing from a git URL pulls in no test-only packages', (t) => {
   const { devDependencies } = JSON.parse(readFileSync('package.json', 'utf8')) as {
     readonly devDependencies: Readonly<Record<string, string>>;

@@ -153,11 +153,9 @@ for (const given of [{}, { maxmemoryPolicy: 'allkeys-lru' }, { storage: 'memory'
 test('the work of the event loop is counted since the last reset', async (t) => {
   const { live, client } = await start(t);
   const { clock } = live.server;
-  if ('uvMetricsInfo' in performance.nodeTiming) {
-    await untilField(client, 'instantaneous_eventloop_duration_usec', (us) => us > 0);
-    const [cycles, recent] = await numbers(client, 'eventloop_cycles', 'instantaneous_eventloop_cycles_per_sec');
-    t.true(recent > 0 && recent <= cycles);
-  }
+  await untilField(client, 'instantaneous_eventloop_duration_usec', (us) => us > 0);
+  const [cycles, recent] = await numbers(client, 'eventloop_cycles', 'instantaneous_eventloop_cycles_per_sec');
+  t.true(recent > 0 && recent <= cycles);
   const beganUs = clock.monotonicUs();
   await client.ask('CONFIG RESETSTAT');
   const [busyUs] = await numbers(client, 'eventloop_duration_sum');

@@ -64,7 +64,7 @@ export async function startSource(t: ExecutionContext, replies: Readonly<Record<
       if (word !== 'ACK') socket.write(replies[name] ?? '+OK\r\n', 'latin1');
     };
     const parser = new RedisParser({ returnReply, returnError: () => undefined });
-    socket.on('data', (chunk) => parser.execute(chunk)).on('error', () => undefined);
+    socket.on('data', (chunk: Buffer) => parser.execute(chunk)).on('error', () => undefined);
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.teardown(() => {
