@@ -181,7 +181,7 @@ export class Absorber {
     const isLate = ({ dot }: Element): boolean =>
       dot.counter < horizon || hasSeen(keyClock, dot) || isStagingActor(dot.actor);
     elements.hide(address, header.hidden);
-    for (let from = ''; elements.knownSummary(address)?.count !== 0; ) {
+    for (let from = ''; elements.knownSummary(address)?.count !== 0;) {
       const rows = await source.read({ from, limit: SAMPLE_ROWS, visibleOnly: true });
       if ('code' in rows) return rows;
       if (rows.some(({ name, object }) => elementsIn(name, object, header, merged.nowMs).elements.some(isLate)))

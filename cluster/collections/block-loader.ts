@@ -64,7 +64,7 @@ export class BlockLoader {
 
   async #loadPages(rows: ManyRows, first: BlockQuery): Promise<boolean | Failure> {
     const { headerValue, loader, source } = rows;
-    for (let query = first; ; ) {
+    for (let query = first; ;) {
       const page = await source.blocks(headerValue, query);
       if (page === undefined || 'code' in page) return page ?? false;
       const blocks = loader.blocks ?? this.#begin(rows, page.size);

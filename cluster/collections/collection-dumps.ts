@@ -44,7 +44,7 @@ class Dump {
   /** Rejects with `StoreError`. */
   async advance(rowsMax: number): Promise<void> {
     const { encoder, scans } = this;
-    for (let [count, bytes] = [0, 0]; scans.length > 0 && count < rowsMax && bytes < DUMP_PIECE_BYTES; ) {
+    for (let [count, bytes] = [0, 0]; scans.length > 0 && count < rowsMax && bytes < DUMP_PIECE_BYTES;) {
       const rows = await scans[0].next();
       // Both sides of a partition may have written the same stream ID, in different rows.
       const unique = new Map([...this.#held, ...rows.flatMap(this.decode)].map((element) => [element.name, element]));

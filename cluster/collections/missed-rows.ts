@@ -46,7 +46,7 @@ export async function fetchHintedRows(
   owner: Address,
   found: HintedRows,
 ): Promise<void> {
-  for (let from = 0; ; ) {
+  for (let from = 0; ;) {
     const response = await queryCollection(peer, node, { kind: 'missed', owner, from }, MISSED);
     if (typeof response === 'string') return;
     const { next, rows } = response;
@@ -74,7 +74,7 @@ export async function fetchFallbackRows(node: ReadDependencies, owner: Address):
   const { targets, n } = placementOf(node, owner);
   const primaries = targets.slice(0, n).map(({ peer }) => peer);
   for (const peer of possibleHolders(node, owner).filter((holder) => !primaries.includes(holder))) {
-    for (let from = ''; ; ) {
+    for (let from = ''; ;) {
       const rows = await queryCollection(peer, node, { kind: 'held', owner, from }, HELD);
       if (rows === 'timeout') return false;
       // Release 1.1.0 refuses the query, as does a node whose rows may predate purged deletions.

@@ -77,7 +77,7 @@ export class RowReader {
   async read(range: ElementRange, loaded?: ReadonlySet<string>): Promise<Read | Failure> {
     const { target, options } = this;
     let { limit, bytesMax = Number.POSITIVE_INFINITY } = range;
-    for (let [rest, count] = [range, 0]; ; ) {
+    for (let [rest, count] = [range, 0]; ;) {
       const page = { ...rest, limit: Math.min(limit, LOAD_BATCH_SIZE), bytesMax: Math.min(bytesMax, LOAD_BATCH_BYTES) };
       const rows = await target.source.read(page);
       if ('code' in rows) return rows;

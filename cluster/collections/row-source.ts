@@ -150,7 +150,7 @@ export async function* pagesIn(
   range: Omit<ElementRange, 'limit' | 'bytesMax'>,
   firstLimit = LOAD_BATCH_SIZE,
 ): AsyncGenerator<StoredRow[] | Failure, void> {
-  for (let page: ElementRange = { ...range, limit: firstLimit, bytesMax: LOAD_BATCH_BYTES }; ; ) {
+  for (let page: ElementRange = { ...range, limit: firstLimit, bytesMax: LOAD_BATCH_BYTES }; ;) {
     const rows = await source.read(page);
     yield rows;
     if ('code' in rows || !isCutShort(rows, page)) return;

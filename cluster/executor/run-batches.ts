@@ -67,7 +67,7 @@ export class BatchRunner {
 
   /** The jobs are all programs, or all on the same key. Resolves when they have ended. Never rejects. */
   async run(jobs: readonly Job[]): Promise<void> {
-    for (let left = jobs; left.length > 0; ) {
+    for (let left = jobs; left.length > 0;) {
       const back = left[0].address === undefined ? this.deps.quorum.leaders.whenReconfirmed() : undefined;
       if (back !== undefined) await back;
       left = (

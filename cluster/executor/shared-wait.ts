@@ -25,7 +25,7 @@ export async function lockForAll(
   const locked = lockKeys(batch, needed, 'wait');
   if (jobs.length === 1 || needed.length === 1) return locked;
   const { leaders, thresholds, world } = batch.deps.quorum;
-  for (let previous: string | undefined; !leaders.isStopped; ) {
+  for (let previous: string | undefined; !leaders.isStopped;) {
     const outcome = await withTimeout(world.timers, thresholds.stallCheckMs, locked);
     if (outcome !== 'timeout') return outcome;
     const awaited = await Promise.race([locked.then(() => undefined), batch.awaitedKey()]);

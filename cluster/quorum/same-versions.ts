@@ -68,7 +68,7 @@ export function serveSameVersions(node: ReadDependencies, partitionCount: number
 /** Returns 0 followed by the end offset of each row. A truncated request yields no rows. */
 function rowBounds(body: Buffer): number[] {
   const bounds = [0];
-  for (let at = 0; at < body.length; ) {
+  for (let at = 0; at < body.length;) {
     if (body.length - at < ROW_FIELDS_BYTES) return [0];
     at += ROW_FIELDS_BYTES + readU32(body, at + 7);
     if (at > body.length) return [0];

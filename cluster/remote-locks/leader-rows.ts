@@ -73,7 +73,7 @@ export class LeaderRows implements RowSource {
     const [owner, summary] = [this.#owner, await this.#summaryNow()];
     if (summary === undefined) return LEADER_GONE;
     const all: Element[] = [];
-    for (let range = fullRange; ; ) {
+    for (let range = fullRange; ;) {
       const reply = await this.#query({ kind: 'range', owner, summary, range }, RANGE_ROWS.read);
       if ('code' in reply) return reply;
       all.push(...reply.rows);
@@ -115,7 +115,7 @@ export class LeaderRows implements RowSource {
     const [owner, summary] = [this.#owner, await this.#summaryNow()];
     if (summary === undefined) return LEADER_GONE;
     const unknown = rows.filter((row) => this.peek(row) === undefined);
-    for (let at = 0; at < unknown.length; ) {
+    for (let at = 0; at < unknown.length;) {
       const names = fitting(
         unknown.slice(at, at + LOAD_BATCH_SIZE).map(elementName),
         ({ length }) => length,

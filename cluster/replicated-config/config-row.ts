@@ -8,13 +8,7 @@ import { type ConfigState, EMPTY_CONFIG } from './config-state.js';
 
 /** Row names are part of the disk format: never change them. */
 export type ConfigRowName =
-  | 'libraries'
-  | 'users'
-  | 'configured users'
-  | 'past users'
-  | 'following'
-  | 'indexes'
-  | 'strict keyspaces';
+  'libraries' | 'users' | 'configured users' | 'past users' | 'following' | 'indexes' | 'strict keyspaces';
 
 export function configRow(name: ConfigRowName): RowFormat<ConfigState> {
   return { key: rowKey(name), encode: encodePart };

@@ -38,7 +38,7 @@ export async function forwardPrograms(
   const untilUs = clock.monotonicUs() + LOCK_WAIT_MS_MAX * 1000;
   // Prefer forwarding declined jobs again. Running them here takes remote locks and may copy a large collection, which
   // would keep the keys busy and make the leader decline even more jobs.
-  for (let [left, declines] = [jobs, 0]; left.length > 0 && leader.reachable(); ) {
+  for (let [left, declines] = [jobs, 0]; left.length > 0 && leader.reachable();) {
     const statuses = await offerOnce(node, leader, left);
     if (statuses.length === 0 || statuses.includes('unsuited') || statuses.includes('wrong host')) return;
     const mayWait = statuses.includes('busy') && clock.monotonicUs() < untilUs;

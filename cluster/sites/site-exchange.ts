@@ -143,7 +143,7 @@ export class SiteExchange {
   #send(rows: readonly FinalRow[]): Promise<unknown> {
     const { sender } = this;
     const sent: Promise<void>[] = [];
-    for (let at = 0; at < rows.length; ) {
+    for (let at = 0; at < rows.length;) {
       const batch = new RowBatch(sender.progress.sent, rows.length - at);
       while (at < rows.length && batch.add(rows[at].address, rows[at].object)) at++;
       sent.push(sender.send(batch));

@@ -160,7 +160,7 @@ function encodeResults(results: readonly (bigint | undefined)[]): Buffer {
 /** Returns one result per step, with undefined for a step that failed on overflow. */
 export function decodeBitfieldResults(response: Buffer): (bigint | undefined)[] {
   const results: (bigint | undefined)[] = [];
-  for (let at = 0; at < response.length; ) {
+  for (let at = 0; at < response.length;) {
     const isDone = response[at] === 1;
     results.push(isDone ? response.readBigInt64LE(at + 1) : undefined);
     at += isDone ? 9 : 1;

@@ -17,7 +17,7 @@ import { refused } from './update-kind.js';
 export const COMMAND_LIST = 6;
 
 function checkCommandList(args: Buffer): number {
-  for (const reader = new FieldReader(args); !reader.isAtEnd(); ) reader.bytes();
+  for (const reader = new FieldReader(args); !reader.isAtEnd();) reader.bytes();
   return 0;
 }
 

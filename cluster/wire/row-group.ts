@@ -71,7 +71,7 @@ export function appendPutTogether(
 
 /** Passes the keys in the unvalidated PUT_TOGETHER body `bytes[start .. end)` to the prefetcher. */
 export function expectRowKeys(keys: KeyPrefetcher, bytes: Buffer, start: number, end: number): void {
-  for (let at = start + HEADER_BYTES; at + ROW_FIELDS_BYTES <= end; ) {
+  for (let at = start + HEADER_BYTES; at + ROW_FIELDS_BYTES <= end;) {
     const keyAt = at + ROW_FIELDS_BYTES;
     const keyEnd = keyAt + readU32(bytes, at + 3);
     if (keyEnd > end) return;
@@ -104,7 +104,7 @@ export class RowGroupFields implements RowGroup {
     this.isFromLink = (bytes[start + TARGET_BYTES] & FROM_LINK) !== 0;
     this.isFromLeader = (bytes[start + TARGET_BYTES] & AS_LEADER) !== 0;
     if (this.durability > DURABILITY_MAX) return `unknown durability ${this.durability}`;
-    for (let at = start + HEADER_BYTES; at < end; ) {
+    for (let at = start + HEADER_BYTES; at < end;) {
       if (end - at < ROW_FIELDS_BYTES) return 'a row is truncated';
       const partition = readU16(bytes, at);
       const db = bytes[at + 2];

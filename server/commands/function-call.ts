@@ -177,7 +177,7 @@ export function bulkIn(reply: Buffer): Buffer {
 
 /** Yields the strings and numbers of a reply as binary strings, flattening nested arrays. */
 export function* valuesIn(reply: Buffer): Generator<string, void> {
-  for (let at = 0; at < reply.length; ) {
+  for (let at = 0; at < reply.length;) {
     let end = at;
     while (reply[end] !== CARRIAGE_RETURN) end++;
     const type = String.fromCharCode(reply[at]);

@@ -26,7 +26,7 @@ function writeSynced(path: string, content: string | Buffer, mode: number): void
   try {
     const bytes = typeof content === 'string' ? Buffer.from(content) : content;
     // A nearly full disk can cause a short write without an error.
-    for (let at = 0; at < bytes.length; ) at += writeSync(file, bytes, at);
+    for (let at = 0; at < bytes.length;) at += writeSync(file, bytes, at);
     fsyncSync(file);
   } finally {
     closeSync(file);

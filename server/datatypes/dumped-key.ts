@@ -81,7 +81,7 @@ export function decodeDumped(response: Buffer): DumpedKey {
   const end = HEADER_BYTES + response.readUInt32LE(1);
   const expiringFields = (): Map<number, Buffer[]> => {
     const byTime = new Map<number, Buffer[]>();
-    for (let at = end; at < response.length; ) {
+    for (let at = end; at < response.length;) {
       const expiryMs = response.readDoubleLE(at);
       const next = at + FIELD_HEADER_BYTES + response.readUInt32LE(at + 8);
       const fields = byTime.get(expiryMs) ?? [];

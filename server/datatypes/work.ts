@@ -20,7 +20,7 @@ export function inSteps(count: number, use: (index: number) => void, end: () => 
 }
 
 function* steps(count: number, use: (index: number) => void, end: () => void): Work<undefined> {
-  for (let index = 0; index < count; ) {
+  for (let index = 0; index < count;) {
     use(index);
     if (++index % ITEMS_PER_STEP === 0) yield;
   }

@@ -80,7 +80,7 @@ test.serial('keys and fields expire with their events and invalidations, as a mo
       model.set(key, { dueHour: hour + hours, size, expiring });
     }
     // The invalidation for a write can arrive after the read that follows it, and then ends the key's tracking.
-    for (let isTracked = false; !isTracked; ) {
+    for (let isTracked = false; !isTracked;) {
       await advanceTime(0);
       await subscriber.ping();
       const early = [...model].filter(([key, { dueHour }]) => dueHour > hour && invalidated.has(key));

@@ -34,7 +34,7 @@ const FAULTS = Object.entries<Fault>({
   async starved(cluster, victim, prng) {
     // Short stops only delay requests. Long ones also make peers suspect the node.
     const stopMsMax = prng.pick([100, 500, 1_500]);
-    for (const endMs = performance.now() + STARVED_MS; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + STARVED_MS; performance.now() < endMs;) {
       await freeze(cluster, victim, prng.below(stopMsMax));
       await pause(prng.between(2, 20));
     }

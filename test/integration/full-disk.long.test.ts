@@ -38,7 +38,7 @@ for (const valueBytes of VALUE_BYTES) {
     // nearly full disk.
     const isFull = async (): Promise<boolean> =>
       refusals.length === BATCH_SIZE && /\r\nstore_disk_nearly_full:1\r/.test(await writer.info('persistence'));
-    for (let next = 0; !(await isFull()); ) {
+    for (let next = 0; !(await isFull());) {
       const keys = Array.from({ length: BATCH_SIZE }, () => `key:${next++}`);
       const replies = await Promise.allSettled(keys.map((key) => writer.set(key, value)));
       for (const [at, { status }] of replies.entries()) if (status === 'fulfilled') acknowledged.push(keys[at] ?? '');

@@ -151,7 +151,7 @@ export class SourceCluster {
 
   async #send(name: string, ...words: readonly string[]): Promise<void> {
     let [{ client }] = this.masters;
-    for (let isAsking = false; ; ) {
+    for (let isAsking = false; ;) {
       if (isAsking) await client.asking();
       const failure = await client.call(name, ...words).then(
         () => undefined,

@@ -112,7 +112,7 @@ export class PackedElements {
    * functions. Throws `MalformedFields`.
    */
   restore(piece: Buffer): void {
-    for (const reader = new FieldReader(piece); !reader.isAtEnd(); ) {
+    for (const reader = new FieldReader(piece); !reader.isAtEnd();) {
       const section = reader.u8();
       if (section > 2) throw new MalformedFields('unknown snapshot section');
       if (section === 0) this.records.restore(reader.part());

@@ -165,7 +165,7 @@ export class SortedIndex {
     this.seekRank(rank);
     const step = isReverse ? -1 : 1;
     const blocks = this.#blocks;
-    for (let index = this.#index, at = this.#at; index >= 0 && index < blocks.length; ) {
+    for (let index = this.#index, at = this.#at; index >= 0 && index < blocks.length;) {
       const { pairs, count } = blocks[index];
       for (; at >= 0 && at < count; at += step) yield read(pairs[2 * at + 1], pairs[2 * at]);
       index += step;

@@ -120,7 +120,7 @@ export class ScoreIndex {
       });
       this.#directory = new Directory(entries);
       for (const [key, isPresent] of this.#takeChanges(early)) this.change(key, isPresent);
-      for (const inexact = [...this.#changed]; inexact.length > 0; )
+      for (const inexact = [...this.#changed]; inexact.length > 0;)
         await this.#rewrite(inexact.splice(-BLOCKS_PER_STEP));
       this.isBuilt = true;
     });
@@ -139,7 +139,7 @@ export class ScoreIndex {
       ]);
       for (const [at, keys] of ahead.entries()) this.#use(aheadStart + at, keys);
       const blocks: Block[] = [];
-      for (let bytes = 0; blocks.length < known.length && bytes < bytesMax; ) {
+      for (let bytes = 0; blocks.length < known.length && bytes < bytesMax;) {
         const block = this.#use(start + blocks.length, known[blocks.length]);
         blocks.push(block);
         for (const { length } of block.keys) bytes += length;

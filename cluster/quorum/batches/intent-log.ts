@@ -95,7 +95,7 @@ export class IntentLog {
     const { from, to } = kindRange(STORAGE_KIND.intent);
     const scan = this.store.scan(from, to);
     try {
-      for (let rows = await scan.next(SCAN_ROWS); rows.length > 0; ) {
+      for (let rows = await scan.next(SCAN_ROWS); rows.length > 0;) {
         for (const { key, value } of rows) {
           if (key.length !== PREFIX.length + ID_BYTES + STEP_BYTES || value.length < COUNT_BYTES) continue;
           const id = Number(key.readBigUInt64BE(PREFIX.length));

@@ -195,7 +195,7 @@ export function encodeReceipts(requests: readonly TrackedRequest[], bytesMax: nu
   const lists: ReceiptList[] = [];
   for (const [origin, own] of byOrigin) {
     const { confirmed } = own[own.length - 1];
-    for (let at = 0; at < own.length; ) {
+    for (let at = 0; at < own.length;) {
       const writer = new FieldWriter((own.length - at) * RECEIPT_BYTES_EXPECTED);
       let { id: firstId, id: lastId } = own[at];
       for (; at < own.length; at++) {

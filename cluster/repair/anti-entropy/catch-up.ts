@@ -115,7 +115,7 @@ export class CatchUp implements BackgroundTask {
   /** After a change of the rule or the membership, syncs with all peers once, so that a later catch-up needs fewer. */
   async #keepRecord(): Promise<void> {
     const { coverage, leaders, others } = this.deps;
-    for (let waitMs = RECORD_CHECK_MS; await this.#pause.sleep(waitMs); ) {
+    for (let waitMs = RECORD_CHECK_MS; await this.#pause.sleep(waitMs);) {
       const peers = [...others.values()];
       const record = leaders.isCaughtUp && peers.every((peer) => peer.reachable()) ? coverage.dueRecord() : undefined;
       if (record === undefined) continue;

@@ -48,7 +48,7 @@ export class EarlyReaper extends BackgroundLoop {
 
   protected async run(): Promise<void> {
     let tidiedUs = this.#clock.monotonicUs();
-    for (let pauseMs = EARLY_ROUND_MS; await this.pause.sleep(pauseMs); ) {
+    for (let pauseMs = EARLY_ROUND_MS; await this.pause.sleep(pauseMs);) {
       const isOn = this.isOn();
       // Counted before the round, so that newer tombstones do not seem to be missing from memory.
       const dead = isOn ? this.#countDead() : undefined;
@@ -68,7 +68,7 @@ export class EarlyReaper extends BackgroundLoop {
   }
 
   async #unloadDead(): Promise<void> {
-    for (let isDone = false; !isDone; )
+    for (let isDone = false; !isDone;)
       isDone = this.replica.space.tombstones.dropUnused() || !(await this.pause.sleep(0));
   }
 

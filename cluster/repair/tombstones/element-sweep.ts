@@ -241,7 +241,7 @@ export class ElementSweep extends BackgroundLoop {
   async #sweepAll(pool: SweepPool): Promise<void> {
     const { replica, world } = this.node;
     const { elements, space } = replica;
-    for (let waitedMs = 0; await this.pause.sleep(SWEEP_FULL_PERIOD_MS); ) {
+    for (let waitedMs = 0; await this.pause.sleep(SWEEP_FULL_PERIOD_MS);) {
       waitedMs += SWEEP_FULL_PERIOD_MS;
       const isDue = waitedMs >= SWEEP_PERIOD_MS;
       if (!isDue && !space.isFull) continue;
@@ -359,7 +359,7 @@ export class ElementSweep extends BackgroundLoop {
   async #sweep(owner: Address): Promise<void> {
     // Opening the key restores the header of rows that have arrived after a deletion, or deletes it if it is empty.
     if (await this.#needsOpening(owner)) await this.#deleteIfEmpty(owner);
-    for (let next: string | undefined = ''; next !== undefined; ) {
+    for (let next: string | undefined = ''; next !== undefined;) {
       const from: string = next;
       const wanted = this.node.replica.elements.knownRows(owner) ?? GROWTH_ROWS_PER_STEP;
       const use = (rows: number) => this.#deletePages(owner, from, rows, this.node.hybridClock.next());

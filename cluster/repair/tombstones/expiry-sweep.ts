@@ -56,7 +56,7 @@ export class ExpirySweep extends BackgroundLoop {
 
   async #sweepMemory(): Promise<void> {
     const { expired, written } = this.replica;
-    for (let batches = 1; ; ) {
+    for (let batches = 1; ;) {
       const before = written.expiring;
       const ids = expired.scanStep(batches);
       if (ids === undefined || !(await this.#admit(ids.length))) return;
@@ -72,7 +72,7 @@ export class ExpirySweep extends BackgroundLoop {
     // Keys that expire later wait for the next sweep, or a steady stream of them would keep the cache from being swept.
     // The index has whole seconds, so only the next one includes all keys that are due.
     const nowMs = this.world.clock.nowMs() + (isAwaited ? 1000 : 0);
-    for (let batches = 1; ; ) {
+    for (let batches = 1; ;) {
       const before = written.expiring;
       const due = await expired.stored.readExpired(nowMs, batches);
       if (due.length === 0 || !(await this.#admit(due.length)) || !(await expired.dropStored(due))) return;

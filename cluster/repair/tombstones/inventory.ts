@@ -42,7 +42,7 @@ export class Inventory {
     const hashes = this.#hashes;
     const hash = hashOf(address);
     let low = 0;
-    for (let high = hashes.length; low < high; ) {
+    for (let high = hashes.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (hashes[middle] < hash) low = middle + 1;
       else high = middle;

@@ -106,7 +106,7 @@ export class Evictor extends BackgroundLoop {
 
   async #poll(): Promise<void> {
     await this.#node.replica.whenWarm();
-    for (let pauseMs = POLL_MS; await this.pause.sleep(pauseMs); ) {
+    for (let pauseMs = POLL_MS; await this.pause.sleep(pauseMs);) {
       this.pressure.poll();
       if (this.policy === 'noeviction') pauseMs = Number.isFinite(this.pressure.limitBytes) ? POLL_MS : IDLE_MS;
       else if (this.pressure.share >= this.#scan.fromShare) await this.#evictStored();

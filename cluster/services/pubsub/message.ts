@@ -73,7 +73,7 @@ export function readMessage(body: Buffer, onMessage: MessageHandler): Subscripti
 
 /** HOT PATH. */
 function readBatch(body: Buffer, onMessage: MessageHandler): void {
-  for (let at = 1; at < body.length; ) {
+  for (let at = 1; at < body.length;) {
     if (at + ENTRY_BYTES > body.length) throw new MalformedFields('a message is truncated');
     const kind = TOPIC_KINDS[body[at] ?? 0];
     const channelEnd = at + ENTRY_BYTES + readU32(body, at + 1);

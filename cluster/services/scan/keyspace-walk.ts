@@ -211,7 +211,7 @@ function filteredWave(partitions: number, found: number, count: number): number 
 /** Returns `from` and the starts of the following partitions, up to `count` positions in total. */
 function positionsFrom(from: ScanPosition, count: number, nextPosition: NextPosition): ScanPosition[] {
   const positions = [from];
-  for (let next = nextPosition(from.partition + 1); next !== undefined && positions.length < count; ) {
+  for (let next = nextPosition(from.partition + 1); next !== undefined && positions.length < count;) {
     positions.push(next);
     next = nextPosition(next.partition + 1);
   }

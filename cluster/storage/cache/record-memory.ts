@@ -186,7 +186,7 @@ export class RecordMemory {
 
   #compact(slab: Slab): void {
     const { bytes, number, used } = slab;
-    for (let at = HEADER_BYTES; at <= used; ) {
+    for (let at = HEADER_BYTES; at <= used;) {
       const entry = readWord(bytes, at - HEADER_BYTES);
       const length = readU32(bytes, at - 4);
       if (this.#owner.isAt(entry, number, at)) {

@@ -352,7 +352,7 @@ async function rewrite(path: string, from: number, end: number): Promise<void> {
   const handle = await open(path, 'r+');
   try {
     const bytes = Buffer.allocUnsafeSlow(REWRITE_CHUNK_BYTES);
-    for (let at = from; at < end; ) {
+    for (let at = from; at < end;) {
       const { bytesRead } = await handle.read(bytes, 0, Math.min(bytes.length, end - at), at);
       if (bytesRead === 0) return;
       await handle.write(bytes, 0, bytesRead, at);

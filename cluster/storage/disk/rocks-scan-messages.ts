@@ -68,7 +68,7 @@ function pageOf(bytes: Buffer, length: number, isLast: boolean): Page {
 /** Appends the page's rows to `rows`. They are copies, so that a retained key does not keep a whole page allocated. */
 export function unpackPage(page: Page, rows: StoreRow[]): void {
   const bytes = Buffer.from(page.rows);
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const valueAt = at + HEADER_BYTES + bytes.readUInt32LE(at);
     const end = valueAt + bytes.readUInt32LE(at + 4);
     rows.push({ key: copyOf(bytes, at + HEADER_BYTES, valueAt), value: copyOf(bytes, valueAt, end) });

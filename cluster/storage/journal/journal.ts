@@ -233,7 +233,7 @@ export class Journal {
   release(count: number): void {
     const [ended] = this.#ended;
     const entry = this.#walker;
-    for (let released = 0; ended !== undefined && released < count; ) {
+    for (let released = 0; ended !== undefined && released < count;) {
       const last = ended.entries.at(-1);
       if (last === undefined) {
         this.#ended.shift();

@@ -64,7 +64,7 @@ export class PageStore implements Store {
       await this.#endOfTick();
       if (this.#closed !== undefined) throw this.#closed;
       const rows: StoreRow[] = [];
-      for (let bytes = 0; rows.length < count && bytes <= bytesMax; ) {
+      for (let bytes = 0; rows.length < count && bytes <= bytesMax;) {
         const { done, value: row } = snapshot.rows.next();
         if (done) break;
         rows.push({ key: Buffer.from(row.key), value: Buffer.from(row.value) });

@@ -58,7 +58,7 @@ export class Page {
   /** The number of rows that sort before `key`. */
   rank(key: Buffer): number {
     let low = 0;
-    for (let high = this.count; low < high; ) {
+    for (let high = this.count; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.compare(middle, key) < 0) low = middle + 1;
       else high = middle;

@@ -67,7 +67,7 @@ export class SortedPages {
   /** The last page that starts at or before `key`, or else the first. */
   #indexOf(key: Buffer): number {
     let low = 0;
-    for (let high = this.#pages.length - 1; low < high; ) {
+    for (let high = this.#pages.length - 1; low < high;) {
       const middle = (low + high + 1) >>> 1;
       if (this.#pages[middle].compare(0, key) <= 0) low = middle;
       else high = middle - 1;

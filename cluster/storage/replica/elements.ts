@@ -292,7 +292,7 @@ export class Elements {
     const take = limited(range, visit);
     if (range.withAbsent === true) return this.#visitAll(owner, range, take.row);
     const nowMs = this.#deps.clock.nowMs();
-    for (let rest: ElementRange | undefined = range; rest !== undefined && !take.isFull(); )
+    for (let rest: ElementRange | undefined = range; rest !== undefined && !take.isFull();)
       rest = await this.#walk(owner, { ...rest, ...take.left }, nowMs, Buffer.from, take.row);
   }
 
@@ -374,7 +374,7 @@ export class Elements {
     let isRead = false;
     try {
       let size = Math.min(SCAN_ROWS, Math.max(ELEMENTS_PER_READ_MIN, limit));
-      for (let examined = 0; !isRead; ) {
+      for (let examined = 0; !isRead;) {
         const found = await scan.next(size, Math.min(bytesMax, SCAN_BYTES));
         for (const { key, value } of found) {
           const isStub = value.length === STUB_BYTES;

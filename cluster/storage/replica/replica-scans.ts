@@ -91,7 +91,7 @@ export class ReplicaScans {
       return isWanted;
     };
     this.#restore(partition);
-    for (let begin: KeyCursor | undefined = from; begin !== undefined && isWanted; ) {
+    for (let begin: KeyCursor | undefined = from; begin !== undefined && isWanted;) {
       const sorting = isElement(to) ? this.#cache.elements.prepare(partition, this.#world.timers) : undefined;
       if (sorting !== undefined) await sorting;
       // Do not yield to the event loop between here and the store snapshot.

@@ -29,7 +29,7 @@ function sigma(share: number): number {
   let power = share;
   let weight = 1;
   let sum = share;
-  for (let before = Number.NaN; before !== sum; ) {
+  for (let before = Number.NaN; before !== sum;) {
     power *= power;
     before = sum;
     sum += power * weight;
@@ -44,7 +44,7 @@ function tau(share: number): number {
   let root = share;
   let weight = 1;
   let sum = 1 - share;
-  for (let before = Number.NaN; before !== sum; ) {
+  for (let before = Number.NaN; before !== sum;) {
     root = Math.sqrt(root);
     before = sum;
     weight *= 0.5;

@@ -44,7 +44,7 @@ export const EMPTY_SPARSE = Buffer.from(encodeRun(0, REGISTERS));
 export function unpackSparse(runs: Buffer): Uint8Array | undefined {
   const registers = new Uint8Array(REGISTERS);
   let register = 0;
-  for (let at = 0; at < runs.length; ) {
+  for (let at = 0; at < runs.length;) {
     const { value, length, bytes } = runAt(runs, at);
     registers.fill(value, register, register + length);
     register += length;

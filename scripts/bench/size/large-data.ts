@@ -114,7 +114,7 @@ async function fillCollections(cluster: SizedCluster, count: number, elementByte
  * first.
  */
 async function readGroup(client: Redis, seen: Set<string>, until: number): Promise<void> {
-  for (let from = '>'; seen.size < until; ) {
+  for (let from = '>'; seen.size < until;) {
     try {
       const reply = (await client.xreadgroup(
         'GROUP',

@@ -62,7 +62,7 @@ async function killAll({ fleet, prng, print }: RunContext): Promise<void> {
   print('all are killed, and start one after the other');
   for (const target of fleet.targets) target.activeFault = 'kill -9';
   await fleet.clients.transfers.whileClosed(() => Promise.all(fleet.targets.map((target) => target.kill())));
-  for (let left = fleet.targets; left.length > 0; ) {
+  for (let left = fleet.targets; left.length > 0;) {
     const target = prng.pick(left);
     left = left.filter((other) => other !== target);
     target.launch();

@@ -125,7 +125,7 @@ export function selectClients(
   let remoteIds: number[] = [];
   let candidates: Iterable<ClientConnection> = server.clients;
   let skipsMe: boolean = rules.skipsMe;
-  for (let at = 2; at < args.length; ) {
+  for (let at = 2; at < args.length;) {
     const option = keyword(args[at]);
     const value = args[at + 1];
     if (value === undefined) fail(SYNTAX_ERROR);

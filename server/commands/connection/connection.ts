@@ -83,7 +83,7 @@ interface HelloOptions {
 /** Validates all options before any takes effect. If an option is repeated, the last one counts. */
 function helloOptions(args: readonly Buffer[]): HelloOptions {
   const options: HelloOptions = {};
-  for (let at = 2; at < args.length; ) {
+  for (let at = 2; at < args.length;) {
     const option = keyword(args[at]);
     const [first, second] = [args[at + 1], args[at + 2]];
     if (option === 'AUTH' && first !== undefined && second !== undefined) {

@@ -77,7 +77,7 @@ export async function sendDump(
     const sent = await make((bytes) => file.appendFile(bytes));
     const { size } = await file.stat();
     await reply.write(Buffer.from(`${header}$${size}\r\n`));
-    for (let at = 0; at < size; ) {
+    for (let at = 0; at < size;) {
       const { bytesRead, buffer } = await file.read(Buffer.allocUnsafe(READ_BYTES), 0, READ_BYTES, at);
       await reply.write(buffer.subarray(0, bytesRead));
       at += bytesRead;

@@ -124,7 +124,7 @@ export class KeyListings {
     const exists = (key: string): boolean => !written.has(key) || this.#typeOf(keys, db, key) !== undefined;
     let candidates = [...new Set([...sample, ...written])].filter(exists).map(binary);
     // The script has deleted the whole sample.
-    for (let cursor = '0'; candidates.length === 0 && sample.length > 0; ) {
+    for (let cursor = '0'; candidates.length === 0 && sample.length > 0;) {
       const page = this.#scan(job, [Buffer.from('scan'), Buffer.from(cursor)]);
       if (page === undefined || page instanceof CommandError) return page;
       [cursor, candidates] = page;

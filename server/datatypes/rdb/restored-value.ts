@@ -17,8 +17,7 @@ import { STRING_TYPE, typeOf, UnknownType } from './value-types.js';
 const KEY_METADATA = 243;
 
 export type RestoredValue =
-  | { readonly type: 'string'; readonly text: Buffer }
-  | (DecodedValue & { readonly type: CollectionType });
+  { readonly type: 'string'; readonly text: Buffer } | (DecodedValue & { readonly type: CollectionType });
 
 /** Why a payload can't be restored: a bad checksum, malformed data, an oversized string or an unsupported value. */
 export type PayloadError = 'footer' | 'data' | 'too long' | 'unknown type' | `unsupported: ${string}`;

@@ -106,7 +106,7 @@ export class Spool {
   #append(chunk: Buffer): boolean {
     try {
       this.#file ??= unlinkedFile(this.#directory);
-      for (let at = 0; at < chunk.length; )
+      for (let at = 0; at < chunk.length;)
         at += writeSync(this.#file, chunk, at, chunk.length - at, this.#written + at);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);

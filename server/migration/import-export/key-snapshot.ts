@@ -122,7 +122,7 @@ async function* piecesFrom(
   version: number,
   first: string,
 ): AsyncGenerator<Buffer | Error, void> {
-  for (let cursor = first; cursor !== START; ) {
+  for (let cursor = first; cursor !== START;) {
     const piece = (await readPiece(node, name, version, cursor)) ?? new Error('a piece of the key is missing');
     if (piece instanceof Error) return yield piece;
     yield piece.payload;

@@ -42,7 +42,7 @@ export async function writeNewFile<T>(path: string, fill: Fill<T>): Promise<T> {
 /** Passes what `fill` writes to the empty file `output`, and syncs it. */
 export async function fillFile<T>(output: FileHandle, fill: Fill<T>): Promise<T> {
   const writeAt = async (bytes: Buffer, position: number): Promise<void> => {
-    for (let at = 0; at < bytes.length; )
+    for (let at = 0; at < bytes.length;)
       at += (await output.write(bytes, at, bytes.length - at, position + at)).bytesWritten;
   };
   let end = 0;

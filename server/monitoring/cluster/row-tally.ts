@@ -39,7 +39,7 @@ export async function tallyRows(
   const summary = replica.elements.knownSummary(owner);
   const tally = { rows: 0, bytes: 0, elements: 0, isComplete: false, summary, atUs: clock.monotonicUs() };
   const rowsMax = isQueue(header.type) || summary === undefined ? Number.POSITIVE_INFINITY : SAMPLED_ROWS;
-  for (let from = ''; !tally.isComplete && tally.rows < rowsMax; ) {
+  for (let from = ''; !tally.isComplete && tally.rows < rowsMax;) {
     const page = await replica.elements.read(owner, { from, limit: ROWS_PER_PAGE });
     const nowMs = clock.nowMs();
     let pageBytes = 0;

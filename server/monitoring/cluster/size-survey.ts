@@ -95,7 +95,7 @@ export class SizeSurvey {
   }
 
   async #stopWhenIdle({ pause }: Run): Promise<void> {
-    for (let leftMs = SURVEY_MS; await pause.sleep(leftMs); ) {
+    for (let leftMs = SURVEY_MS; await pause.sleep(leftMs);) {
       leftMs = SURVEY_MS - (this.#node.clock.monotonicUs() - this.#lastQueryUs) / US_PER_MS;
       if (leftMs <= 0) this.#stop();
     }

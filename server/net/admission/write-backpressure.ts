@@ -128,7 +128,7 @@ export class WriteBackpressure {
   #rejectTimedOut(): void {
     const cutoffUs = this.#world.clock.monotonicUs() - this.#timeoutMs() * BACKPRESSURE_TIMEOUTS_MAX * 1000;
     if (this.#lastAdmittedUs > cutoffUs) return;
-    for (let first = this.#waiting[this.#head]; first !== undefined && first.sinceUs <= cutoffUs; ) {
+    for (let first = this.#waiting[this.#head]; first !== undefined && first.sinceUs <= cutoffUs;) {
       this.refused++;
       this.#releaseNext((write) => write.refuse());
       first = this.#waiting[this.#head];

@@ -22,17 +22,7 @@ export type CommandFlag =
 
 /** What a command does with its keys; the words and their order are those of Redis's key specifications. */
 export type KeyFlag =
-  | 'RO'
-  | 'RW'
-  | 'OW'
-  | 'RM'
-  | 'access'
-  | 'update'
-  | 'insert'
-  | 'delete'
-  | 'variable_flags'
-  | 'incomplete'
-  | 'not_key';
+  'RO' | 'RW' | 'OW' | 'RM' | 'access' | 'update' | 'insert' | 'delete' | 'variable_flags' | 'incomplete' | 'not_key';
 
 /**
  * The positions of keys among the arguments: from `first` to `last` in steps of `step`. A negative `last` counts from

@@ -90,7 +90,7 @@ export class DocumentReads {
     const { node, timers } = parts;
     const session = node.openSession();
     let size: number = READ_BATCH.first;
-    for (let at = 0; at < keys.length; ) {
+    for (let at = 0; at < keys.length;) {
       if (at > 0) await endOfTick(timers);
       task.check();
       const batch = keys.slice(at, at + size);

@@ -102,7 +102,7 @@ export class LocalSteps {
     const items: ListedKey[] = [];
     let sinceYield = 0;
     for (const [at, whole] of listed.entries()) {
-      for (const ranges = [whole]; ranges.length > 0; ) {
+      for (const ranges = [whole]; ranges.length > 0;) {
         const [range] = ranges.splice(-1);
         require(range);
         const { count } = local.versions.digest(range);

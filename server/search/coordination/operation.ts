@@ -54,7 +54,7 @@ export class Operation implements AttemptOwner {
   async run<T>(body: (attempt: Attempt) => Promise<T>): Promise<T | Failure | SearchError> {
     const { registry, slots, timers } = this.parts;
     try {
-      for (let pauseMs: number = PAUSE_MS.min; ; ) {
+      for (let pauseMs: number = PAUSE_MS.min; ;) {
         try {
           return await slots.run(1, () => this.#attempt(body));
         } catch (error) {

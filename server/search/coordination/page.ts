@@ -134,7 +134,7 @@ export class PageSearch {
     const { task } = this.attempt;
     const isComplete = evaluated.best.length === evaluated.total;
     const confirmed = new Set<string>();
-    for (let theirs = evaluated; isComplete || theirs.best.length >= wanted; ) {
+    for (let theirs = evaluated; isComplete || theirs.best.length >= wanted;) {
       const { total, hits, unread } = await task.run(this.#select(theirs, confirmed));
       if (unread.length > 0) await this.#contents.read(unread.map(({ key }) => key));
       const changed = unread.length === 0 ? [] : await task.run(this.#changedAmong(unread, confirmed));

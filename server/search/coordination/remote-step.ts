@@ -57,7 +57,7 @@ export async function runRemoteStep<N extends StepName>(
   };
   let job = 0;
   try {
-    for (let reply = await send(QUERY_KIND.searchStep, query); ; ) {
+    for (let reply = await send(QUERY_KIND.searchStep, query); ;) {
       const bytes = reply;
       const response = typeof bytes === 'string' ? undefined : tryDecode(() => decode(RESPONSE, bytes));
       job = response !== undefined && 'job' in response ? response.job : 0;

@@ -51,7 +51,7 @@ export function wordsOf(text: string, stopWords: ReadonlySet<string>): Terms {
 
 function* words(text: string, stopWords: ReadonlySet<string>): Generator<string> {
   let isRestOfWord = false;
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const start = at;
     const end = Math.min(text.length, start + TERM_BYTES_MAX);
     let isPlain = true;
@@ -89,7 +89,7 @@ export function tagsOf(text: string, field: TagField): Terms {
 }
 
 function* tags(text: string, field: TagField): Generator<string> {
-  for (let start = 0; start < text.length; ) {
+  for (let start = 0; start < text.length;) {
     const found = field.separator === '' ? -1 : text.indexOf(field.separator, start);
     const end = found === -1 ? text.length : found;
     const written = text.slice(start, Math.min(end, start + TERM_BYTES_MAX));

@@ -74,7 +74,7 @@ export class Dictionary {
     const count = this.#count;
     const found: number[] = [];
     pace.spend(200 + 5 * test.text.length);
-    for (let next = 0; next < count; ) {
+    for (let next = 0; next < count;) {
       const accepted: number[] = [];
       next = this.#filter(space, filter, next, count, accepted, pace);
       for (const term of accepted) {

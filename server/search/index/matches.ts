@@ -48,7 +48,7 @@ export function union(a: Matches, b: Matches, combine: 'sum' | 'max'): Matches {
   if (b.ids.length === 0) return a;
   const ids: number[] = [];
   const scores: number[] | undefined = a.scores === undefined && b.scores === undefined ? undefined : [];
-  for (let inA = 0, inB = 0; inA < a.ids.length || inB < b.ids.length; ) {
+  for (let inA = 0, inB = 0; inA < a.ids.length || inB < b.ids.length;) {
     const isOfA = inB === b.ids.length || (inA < a.ids.length && a.ids[inA] <= b.ids[inB]);
     const isOfB = !isOfA || (inB < b.ids.length && a.ids[inA] === b.ids[inB]);
     ids.push(isOfA ? a.ids[inA] : b.ids[inB]);

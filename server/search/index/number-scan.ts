@@ -18,7 +18,7 @@ export function* scanNumbers(
   pace: Pace,
 ): Work<number[]> {
   const found: number[] = [];
-  for (let next = 0; next < (within?.length ?? view.count); ) {
+  for (let next = 0; next < (within?.length ?? view.count);) {
     next = scanBatch(view, condition, within, next, found, pace);
     if (pace.isDue(0)) yield;
   }

@@ -183,7 +183,7 @@ export class Segment {
 
   #termsAt(id: number, column: ListColumn<Int32Array>): Terms[] {
     const strings: Terms[] = [];
-    for (let start = column.startOf(id); start < column.endOf(id); ) {
+    for (let start = column.startOf(id); start < column.endOf(id);) {
       const from = start;
       const isOne = column.values[from] !== END_OF_STRING && column.values[from + 1] === END_OF_STRING;
       const end = isOne ? from + 1 : column.values.indexOf(END_OF_STRING, from);

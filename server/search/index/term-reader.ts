@@ -41,7 +41,7 @@ export class TermReader {
     const ids: number[] = [];
     const scores: number[] = [];
     this.pace.spend(300 + 25 * Math.min(end - at, within?.length ?? end));
-    for (let place = 0; at < end; ) {
+    for (let place = 0; at < end;) {
       const id = entries[at] >> ID_SHIFT;
       if (id >= view.count) break;
       if (within !== undefined) {

@@ -65,7 +65,7 @@ export class Lexer {
   /** The end has the position of the last token, which errors report. */
   next(): Token {
     let token = this.#last.kind === 'field' ? this.#comparison() : undefined;
-    for (START.lastIndex = this.#last.end; token === undefined && START.test(this.query); )
+    for (START.lastIndex = this.#last.end; token === undefined && START.test(this.query);)
       token = this.#tokenAt(START.lastIndex - 1);
     this.#last = token ?? { ...this.#last, kind: 'end', match: 'whole', end: this.query.length };
     return this.#last;

@@ -12,8 +12,7 @@ export type Order =
 
 /** An item of `RETURN`: a part of the document, or the distance at a place in `SearchRequest.distanceNames`. */
 export type Returned =
-  | { readonly name: string; readonly selector: Selector }
-  | { readonly name: string; readonly yields: number };
+  { readonly name: string; readonly selector: Selector } | { readonly name: string; readonly yields: number };
 
 export interface SearchRequest {
   readonly definition: IndexDefinition;

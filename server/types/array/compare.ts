@@ -7,7 +7,7 @@ import { INDEX_MAX } from './names.js';
 export async function compareArrays(pair: KeyPair): Promise<Difference | undefined> {
   const cursors = await both(pair, async (reader) => String(await reader.request('ARNEXT')));
   const size = new PageSize();
-  for (let from = 0n; from <= INDEX_MAX; ) {
+  for (let from = 0n; from <= INDEX_MAX;) {
     const range = [`${from}`, `${INDEX_MAX}`, 'LIMIT', `${size.count}`];
     const pages = await both(
       pair,

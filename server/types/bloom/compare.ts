@@ -10,7 +10,7 @@ export async function compare(pair: KeyPair): Promise<Difference | undefined> {
   for (const [at, [what, value]] of ofSource.entries())
     if (value !== ofCluster[at][1]) return mismatch(what, value, ofCluster[at][1]);
   const bytes = sumOf(chains[0].layers, ({ bits }) => bits / 8);
-  for (let offset = 0; offset < bytes; ) {
+  for (let offset = 0; offset < bytes;) {
     const chunks = await both(pair, (reader) => chunkAt(reader, offset + 1));
     // Releases of RedisBloom differ in the size of a chunk.
     const length = Math.min(chunks[0].length, chunks[1].length);

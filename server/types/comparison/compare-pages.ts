@@ -16,7 +16,7 @@ export async function compareByRank(
   const lengths = await both(pair, async (reader) => Number(await reader.request(lengthCommand)));
   if (lengths[0] !== lengths[1]) return mismatch('number of elements', ...lengths);
   const size = new PageSize();
-  for (let first = 0; first < lengths[0]; ) {
+  for (let first = 0; first < lengths[0];) {
     const range = [`${first}`, `${first + size.count - 1}`, ...options];
     const [source, cluster] = await both(
       pair,

@@ -110,7 +110,7 @@ export class IndexedOrder implements MemberOrder {
   *from(first: number, isReverse: boolean, expected: number): Generator<Member, void> {
     const { all } = this.blocks;
     const step = isReverse ? -1 : 1;
-    for (let rank = first; rank >= 0 && rank < this.#size; ) {
+    for (let rank = first; rank >= 0 && rank < this.#size;) {
       const block = all.at(binarySearch(all.length, (at) => this.#rankOf(all[at].to, all[at]) <= rank));
       const start = block === undefined ? Number.POSITIVE_INFINITY : this.#rankOf(block.from, block);
       if (block === undefined || start > rank) {

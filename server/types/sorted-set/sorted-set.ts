@@ -104,7 +104,7 @@ export class SortedSet implements LoadedCollection {
       const members = yield* this.range(first, rank - first + count + extra, false);
       throw new NotLoaded({ kind: 'order', names: members.map(({ name }) => name) });
     }
-    for (let at = 0; at < removed.length; ) {
+    for (let at = 0; at < removed.length;) {
       this.delete(removed[at].name);
       if (++at % ITEMS_PER_STEP === 0) yield;
     }

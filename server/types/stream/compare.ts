@@ -109,7 +109,7 @@ async function compareRanges<Row extends readonly [Buffer, ...NodeReply[]]>(
   compareRows: (source: Row, cluster: Row) => Difference | undefined,
 ): Result {
   const size = new PageSize();
-  for (let from: string | undefined = '-'; from !== undefined; ) {
+  for (let from: string | undefined = '-'; from !== undefined;) {
     const [source, cluster] = await readPages(from, `${size.count}`);
     for (let at = 0; at < Math.max(source.length, cluster.length); at++) {
       const [sourceId, clusterId] = [source, cluster].map((page) => String(page.at(at)?.[0] ?? 'none'));

@@ -57,7 +57,7 @@ export function areFields(reply: Buffer): boolean {
 /** Returns the fields and values as slices of `reply`. */
 export function decodeFields(reply: Buffer): Buffer[] {
   const words: Buffer[] = [];
-  for (let at = reply.indexOf(CARRIAGE_RETURN) + 2; at < reply.length; ) {
+  for (let at = reply.indexOf(CARRIAGE_RETURN) + 2; at < reply.length;) {
     let length = 0;
     while (++at < reply.length && reply[at] !== CARRIAGE_RETURN) length = 10 * length + reply[at] - ZERO;
     words.push(reply.subarray(at + 2, at + 2 + length));

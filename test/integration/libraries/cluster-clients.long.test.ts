@@ -43,7 +43,7 @@ const CLIENTS: Record<string, Connect> = {
     return {
       async scan() {
         const found: string[] = [];
-        for (let cursor = new ClusterScanCursor(); !cursor.isFinished(); ) {
+        for (let cursor = new ClusterScanCursor(); !cursor.isFinished();) {
           const [next, keys] = await client.scan(cursor);
           found.push(...keys.map(String));
           cursor = next;

@@ -102,7 +102,7 @@ test.serial('node-redis: concurrent WATCH transactions on one key through all no
   const clients = await Promise.all([0, 1, 2, 0, 1, 2].map((index) => openClient(t, index)));
   await Promise.all(
     clients.map(async (client) => {
-      for (let added = 0; added < ADDED_EACH; ) {
+      for (let added = 0; added < ADDED_EACH;) {
         await client.watch('watched:sum');
         const sum = Number(await client.get('watched:sum'));
         try {

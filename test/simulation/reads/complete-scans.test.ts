@@ -13,7 +13,7 @@ const KEY_COUNT = 60;
 async function countByScan({ node }: Machine): Promise<number | 'refused'> {
   assert(node !== undefined);
   let count = 0;
-  for (let position: ScanPosition | undefined = FIRST_POSITION; position !== undefined; ) {
+  for (let position: ScanPosition | undefined = FIRST_POSITION; position !== undefined;) {
     const step: Awaited<ReturnType<typeof node.walk.step>> = await node.walk.step({ db: DB }, position, 100);
     if ('code' in step) return 'refused';
     count += step.keys.length;

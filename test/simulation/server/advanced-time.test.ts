@@ -49,7 +49,7 @@ for (const [name, setUp, write, event] of [
         const client = await stage.connect([machine]);
         await client.pipeline([['DEL', 'k'], ...setUp]);
         const advanced = advanceTime(stage, DAY_MS);
-        for (let isSet = false; !isSet; ) isSet = (await client.call(...write)).value === 1;
+        for (let isSet = false; !isSet;) isSet = (await client.call(...write)).value === 1;
         await advanced;
         await stage.sleep(SECOND_US);
         t.deepEqual(events.splice(0), [event], machine.host);

@@ -72,7 +72,7 @@ test.serial('leaders with leases answer an MGET alone', async (t) => {
     const client = await connect(stage);
     const keys = keysOf('key', 60);
     await client.pipeline(setAll(keys));
-    for (const startUs = stage.nowUs; stage.nowUs < startUs + 150_000; ) await client.call('MGET', ...keys);
+    for (const startUs = stage.nowUs; stage.nowUs < startUs + 150_000;) await client.call('MGET', ...keys);
     const before = count.frames;
     for (let round = 0; round < rounds; round++) t.deepEqual((await client.call('MGET', ...keys)).value, keys);
     const frames = (count.frames - before) / rounds;

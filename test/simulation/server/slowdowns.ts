@@ -34,7 +34,7 @@ export const SLOWDOWNS: Record<SlowCause, (stage: Stage, machine: Machine, forUs
 export async function slowDownOneNode(stage: Stage, burst: Burst): Promise<void> {
   const { focus, random } = stage;
   const burstsFor = async (us: number): Promise<void> => {
-    for (const endUs = stage.nowUs + us; stage.nowUs < endUs; ) {
+    for (const endUs = stage.nowUs + us; stage.nowUs < endUs;) {
       await Promise.all([burst(), stage.sleep(random.below(BURST_GAP_US))]);
     }
   };

@@ -64,7 +64,7 @@ export class ShardChannels {
     const pattern = (wanted?.length ?? 0) <= LIST_PATTERN_BYTES_MAX ? wanted : undefined;
     const totals = new Map<string, number>();
     await this.homes.askRegistrants(async ({ peer }) => {
-      for (let after: string | undefined, hasMore = true; hasMore; ) {
+      for (let after: string | undefined, hasMore = true; hasMore;) {
         const page: Page | undefined = await ask(peer, { kind: 'list', after, pattern }, PAGE);
         for (const { name, count } of page?.counts ?? []) addCount(totals, name, count);
         after = page?.counts.at(-1)?.name;

@@ -40,7 +40,7 @@ function* eachPart(
   offset: number,
   visit: (part: Buffer, page: number, from: number) => void,
 ): Work<void> {
-  for (let at = 0; at < chunk.length; ) {
+  for (let at = 0; at < chunk.length;) {
     const [page, from] = [Math.floor((offset + at) / PAGE_BYTES), (offset + at) % PAGE_BYTES];
     const part = chunk.subarray(at, at + PAGE_BYTES - from);
     visit(part, page, from);

@@ -134,7 +134,7 @@ function readAttempt(
     if (due !== undefined && group === undefined && !isWaiting)
       return yield* readAll(server, within, calls, resp, (at) => server.node.keyVersions.hasFreshReads(calls[at][0]));
     const replies: (Buffer | CommandError)[] = [];
-    for (let asked = [...some.keys()]; asked.length > 0; ) {
+    for (let asked = [...some.keys()]; asked.length > 0;) {
       const found = yield* callAll(
         within,
         asked.map((at) => calls[at]),

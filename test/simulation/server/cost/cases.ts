@@ -2,15 +2,7 @@
 
 /** The kinds of state that a command does not touch. */
 export type StateKind =
-  | 'elements'
-  | 'users'
-  | 'connections'
-  | 'channels'
-  | 'patterns'
-  | 'blocked clients'
-  | 'libraries'
-  | 'scripts'
-  | 'keys';
+  'elements' | 'users' | 'connections' | 'channels' | 'patterns' | 'blocked clients' | 'libraries' | 'scripts' | 'keys';
 
 export interface Case {
   readonly text: string;

@@ -139,7 +139,7 @@ async function measureOutage(bench: Bench, traffic: Traffic, name: string): Prom
   await update();
   const tally = await traffic.during(async () => {
     await OUTAGES[name](bench, victim);
-    for (const untilUs = stage.nowUs + DOWN_US; stage.nowUs < untilUs; ) await update();
+    for (const untilUs = stage.nowUs + DOWN_US; stage.nowUs < untilUs;) await update();
     victim.start();
     while (!stage.cluster.isHealthy) await update();
     await update();

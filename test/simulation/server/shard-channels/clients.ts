@@ -68,7 +68,7 @@ export class Clients {
       const client = await this.connect();
       const name = stage.unique('publisher');
       const forms = stage.someOf(FORMS);
-      for (let number = 0; number < 40 && this.isRunning; ) {
+      for (let number = 0; number < 40 && this.isRunning;) {
         const length = stage.random.pick([1, 1, 5]);
         await Promise.all(
           Array.from({ length }, () => this.#send(client, stage.random.pick(forms), `${name} ${number++}`)),

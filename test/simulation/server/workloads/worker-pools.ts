@@ -133,7 +133,7 @@ async function arrivalOrder(pool: Pool): Promise<void> {
   }
   const expected = [...counts, 1].map((count) => pool.elements(count));
   const late = await pool.connect();
-  for (const left = [...expected]; left.length > 0; ) {
+  for (const left = [...expected]; left.length > 0;) {
     await pool.push(key, left.splice(0, random.pick([1, 3, left.length])).flat());
     if (replies.length < expected.length) replies.push(late.call(...pool.pop([key])));
   }

@@ -142,7 +142,7 @@ longTest('concurrent WATCH-based increments in a large hash lose no updates', as
   await clients[0].ask(`HSET long count 0 ${Array.from({ length: 100 }, (_, at) => FILLS.hash(at)).join(' ')}`);
   const each = 10;
   const add = async (client: RawClient): Promise<void> => {
-    for (let added = 0; added < each; ) {
+    for (let added = 0; added < each;) {
       const count = Number((await client.ask('WATCH long\r\nHGET long count')).split('\r\n')[2]);
       if ((await transact(client, [`HSET long count ${count + 1}`])) === '*1\r\n:0\r\n') added++;
     }

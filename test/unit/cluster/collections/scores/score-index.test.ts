@@ -13,7 +13,7 @@ import { Prng } from '../../../../simulation/world/prng.js';
 
 async function keysOf(index: ScoreIndex): Promise<string[]> {
   const keys: string[] = [];
-  for (let from = FIRST_KEY; from !== END_KEY; ) {
+  for (let from = FIRST_KEY; from !== END_KEY;) {
     const { blocks } = await index.read({ by: 'rank', first: 0, last: 2 ** 30, from }, 200);
     for (const block of blocks) keys.splice(block.rank, 0, ...block.keys);
     from = blocks[blocks.length - 1].to;

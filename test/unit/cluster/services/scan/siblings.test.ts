@@ -38,7 +38,7 @@ test('a search for siblings takes bounded steps, and ignores deleted and expired
   scan.scripted.hold('expired', objectWith(A, { ...B, expiryMs: 1 }));
   scan.scripted.hold('deleted', objectWith(A, { ...B, value: '', tombstone: true }));
   const pages: (readonly string[])[] = [];
-  for (let position: ScanPosition | undefined = FIRST_POSITION; position !== undefined; ) {
+  for (let position: ScanPosition | undefined = FIRST_POSITION; position !== undefined;) {
     const step: WalkStep | Failure = await scan.settled(scan.walk.step({ db: 0, findsSiblings: true }, position, 10));
     if ('code' in step) throw new Error(step.code);
     pages.push(step.keys);

@@ -174,7 +174,7 @@ test('the collector scans no files when idle, and leaves no timer when closed', 
     const before = reads;
     await collectUntil(fixture, () => reads > before);
     // Wait until the collector is idle: 100 rounds pass with only the test's own reads.
-    for (let last = -1; reads !== last + 100; ) {
+    for (let last = -1; reads !== last + 100;) {
       last = reads;
       for (let round = 0; round < 100; round++) {
         await timers.advance(ROUND_MS);

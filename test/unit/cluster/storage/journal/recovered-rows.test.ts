@@ -73,7 +73,7 @@ test('a recovered partition can be taken in bounded steps', (t) => {
   const { rows } = recoveredFrom([keys]);
   const partition = partitionOfKey(keys[0] ?? '');
   const counts: number[] = [];
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     let visited = 0;
     isLast = rows.takePartition(partition, () => visited++, 500);
     counts.push(visited);

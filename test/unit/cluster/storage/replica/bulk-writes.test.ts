@@ -212,7 +212,7 @@ test('a page of elements stops in a long run of tombstones, and the next page re
   await write(opened, names('last', 10), 3, 'v');
   await world.timers.until(replica.flush());
   const counts: number[] = [];
-  for (let from: string | undefined = 'first~'; from !== undefined; ) {
+  for (let from: string | undefined = 'first~'; from !== undefined;) {
     const page: Awaited<ReturnType<Elements['page']>> = await world.timers.until(
       replica.elements.page(OWNER, from, ROWS),
     );

@@ -14,7 +14,7 @@ const change = fc.record({ name: fc.constantFrom(...KEYS), to: fc.constantFrom('
 
 async function rowsOf(scan: StoreScan, count: number, bytesMax: number | undefined): Promise<string[]> {
   const rows: string[] = [];
-  for (let isOver = false; !isOver; ) {
+  for (let isOver = false; !isOver;) {
     const page = await scan.next(count, bytesMax);
     rows.push(...page.map(({ key, value }) => `${key.toString('hex')} ${value.toString('hex')}`));
     isOver = page.length < (bytesMax === undefined ? count : 1);

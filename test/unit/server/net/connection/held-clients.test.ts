@@ -44,7 +44,7 @@ test('the global in-flight limit holds many clients sooner than one, and all are
   const heldCount = clientCount - Math.ceil(ALL_OUTSTANDING_MAX / count);
   await until(() => [...loopback.clients].filter(({ isHeld }) => isHeld).length >= heldCount);
   let peak = 0;
-  for (let answered = 0; answered < clientCount * count; ) {
+  for (let answered = 0; answered < clientCount * count;) {
     await until(() => waiting.length > 0);
     peak = Math.max(peak, totals.outstanding);
     for (const slot of waiting.splice(0)) {

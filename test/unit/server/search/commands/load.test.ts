@@ -64,7 +64,7 @@ test.serial('slow paths are indexed and returned in slices, and few documents st
   const slowly = <T>(result: T): T => {
     if (inTick++ === 0) setImmediate(() => (inTick = 0));
     most.inTick = Math.max(most.inTick, inTick);
-    for (const endMs = performance.now() + 1; performance.now() < endMs; );
+    for (const endMs = performance.now() + 1; performance.now() < endMs;);
     return result;
   };
   const { contentOf } = searchableJson;
