@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { stripVTControlCharacters } from 'node:util';
 import { ROOT } from './project.mjs';
 
-const AVA = join(ROOT, 'node_modules/ava/entrypoints/cli.mjs');
+const AVA = join(ROOT, 'node_modules/ava/entrypoints/cli.js');
 /** A horizontal rule precedes ava's diagnostics and totals. */
 const RULE = /^\s*─\s*$/;
 /** The totals that mean a failure. */

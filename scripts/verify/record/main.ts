@@ -53,7 +53,7 @@ function recordTests(only: string | undefined): void {
     for (const file of files) rmSync(`${RECORDINGS}${nameOf(file)}.${model}.json.br`, { force: true });
   const env = { ...process.env, RECORD_REPLIES: 'yes', TEST_MODE: undefined, TEST_SEED: undefined };
   process.exitCode =
-    spawnSync(process.execPath, ['node_modules/ava/entrypoints/cli.mjs', ...files], { env, stdio: 'inherit' }).status ??
+    spawnSync(process.execPath, ['node_modules/ava/entrypoints/cli.js', ...files], { env, stdio: 'inherit' }).status ??
     1;
 }
 
