@@ -1,5 +1,5 @@
-import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
+import test from 'ava';
+import * as fc from 'fast-check';
 import { REDIS_NAMES, redisCommand } from '../../server/protocol/catalog/redis-commands.js';
 import { byMode } from '../run-mode.js';
 import { ruleLists } from '../unit/server/acl/rule-lists.js';
@@ -88,21 +88,6 @@ const REQUESTS = [
   'LATENCY RESET',
 ];
 
-/** A failure is reported with its seed and path, with which `fc.check` replays it. */
-async function checkProperty(
-  t: ExecutionContext,
-  property: fc.IAsyncProperty<[string[]]>,
-  numRuns = RUNS,
-): Promise<void> {
-  const { failed, seed, counterexamplePath, counterexample, errorInstance } = await fc.check(property, {
-    numRuns,
-  });
-  t.false(
-    failed,
-    `seed ${seed}, path ${counterexamplePath}: ${JSON.stringify(counterexample)}\n${String(errorInstance)}`,
-  );
-}
-
 function quoted(rule: string): string {
   return `"${rule}"`;
 }
@@ -110,7 +95,7 @@ function quoted(rule: string): string {
 for (const resp of [2, 3] as const) {
   test.serial(`random ACL rules produce the same user as in Redis (RESP${resp})`, async (t) => {
     const comparison = new Comparison(redis, live.port);
-    const property = fc.asyncProperty(ruleLists, async (rules) => {
+    const property = fc.property(ruleLists, async (rules) => {
       const found = await comparison.differences(
         [
           'ACL DELUSER u',
@@ -123,7 +108,7 @@ for (const resp of [2, 3] as const) {
       );
       if (found.length > 0) throw new Error(found.join('\n\n'));
     });
-    await checkProperty(t, property);
+    await t.notThrowsAsync(fc.assert(property, { numRuns: RUNS }));
   });
 }
 
@@ -175,21 +160,21 @@ const oddWords = fc.array(
 
 test.serial('malformed ACL rules are accepted or rejected as in Redis', async (t) => {
   const comparison = new Comparison(redis, live.port);
-  const property = fc.asyncProperty(oddWords, async (words) => {
+  const property = fc.property(oddWords, async (words) => {
     const found = await comparison.differences(
       ['ACL DELUSER u', `ACL SETUSER u ${words.map(quoted).join(' ')}`, 'ACL GETUSER u', 'ACL LIST'],
       2,
     );
     if (found.length > 0) throw new Error(found.join('\n\n'));
   });
-  await checkProperty(t, property, RUNS * 4);
+  await t.notThrowsAsync(fc.assert(property, { numRuns: RUNS * 4 }));
 });
 
 test.serial('rules from our ACL LIST create the same user on both servers', async (t) => {
   const comparison = new Comparison(redis, live.port);
   const ours = await RawConnection.open(live.port);
   t.teardown(() => ours.close());
-  const property = fc.asyncProperty(ruleLists, async (rules) => {
+  const property = fc.property(ruleLists, async (rules) => {
     await ours.exchange(requestOf(wordsOf('ACL DELUSER u')));
     await ours.exchange(requestOf(['ACL', 'SETUSER', 'u', ...rules].map((word) => Buffer.from(word))));
     const described = treeOf((await ours.exchange(requestOf(wordsOf('ACL LIST')))).bytes);
@@ -197,7 +182,7 @@ test.serial('rules from our ACL LIST create the same user on both servers', asyn
     const found = await comparison.differences([`ACL SETUSER v ${line}`, 'ACL GETUSER v', 'ACL DELUSER v'], 2);
     if (found.length > 0) throw new Error(found.join('\n\n'));
   });
-  await checkProperty(t, property);
+  await t.notThrowsAsync(fc.assert(property, { numRuns: RUNS }));
 });
 
 test.serial('our table of Redis commands matches redis-server in arity, flags and categories', async (t) => {

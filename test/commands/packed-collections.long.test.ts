@@ -3,7 +3,7 @@
  * nodes.
  */
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Redis } from 'ioredis';
 import { UNPACKED_MAX } from '../../cluster/collections/packed/packed-elements.js';
 import { freePorts } from '../../scripts/harness/processes/ports.js';
@@ -120,7 +120,7 @@ for (const [key, { fill, commands, all }] of Object.entries(TYPES)) {
       const batch = Array.from({ length: FILL_BATCH_SIZE }, (_, at) => fill(from + at));
       await Promise.all(batch.flatMap((words) => [send(theirs, words), send(ours[0], words)]));
     }
-    const steps = fc.sample(fc.noBias(fc.tuple(fc.nat(), fc.nat(COUNT), fc.nat(COUNT))), {
+    const steps = await fc.sample(fc.noBias(fc.tuple(fc.nat(), fc.nat(COUNT), fc.nat(COUNT))), {
       seed: SEED,
       numRuns: STEPS,
     });

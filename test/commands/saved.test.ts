@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NodeClient } from '../../server/client/node-client.js';
 import { FileParser, UnreadableFile } from '../../server/datatypes/rdb/file-parser.js';
 import { appendFooter, stripFooter } from '../../server/datatypes/rdb/payload.js';
@@ -70,7 +70,7 @@ for (const model of MODELS) {
     await assertRecordedReplies(t, model, saved);
   });
 
-  test(`corrupt RDB files and payloads from ${model} cause no unexpected exception`, (t) => {
+  test(`corrupt RDB files and payloads from ${model} cause no unexpected exception`, async (t) => {
     // Strip the checksum, so that the corrupt bytes reach the parser.
     const body = file.subarray(0, -CHECKSUM_BYTES);
     const change = fc.tuple(fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }), fc.nat(255));
@@ -80,7 +80,7 @@ for (const model of MODELS) {
       return copy;
     };
     const payloads = Object.values(saved.dumps).flatMap((dump) => stripFooter(Buffer.from(dump, 'base64')) ?? []);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { minLength: 1, maxLength: 4 }), (changes) => {
         for (const { bytes, version } of payloads) {
           t.notThrows(() => restored(appendFooter([damaged(bytes, changes)], version), VALUE_BYTES_MAX));

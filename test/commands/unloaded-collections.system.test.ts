@@ -3,7 +3,7 @@
  * collections are not yet loaded into memory.
  */
 import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Redis } from 'ioredis';
 import { NodeTimers } from '../../cluster/ports/node-timers.js';
 import { byMode, SEED } from '../run-mode.js';
@@ -117,7 +117,7 @@ async function compare(t: ExecutionContext, builders: readonly CommandBuilder[],
   const command = fc.tuple(fc.constantFrom(...builders), used, used).map(([make, a, b]) => make(a, b).split(' '));
   const steps = fc.array(fc.array(command, { minLength: 2, maxLength: 8 }), { minLength: 2, maxLength: 5 });
   let loads = 0;
-  for (const [run, batch] of fc.sample(steps, { seed: SEED, numRuns: RUNS }).entries()) {
+  for (const [run, batch] of (await fc.sample(steps, { seed: SEED, numRuns: RUNS })).entries()) {
     await afterStart(async (ours, reads, { server }) => {
       const message = JSON.stringify(batch);
       t.deepEqual(await runSteps(ours, batch, run % 2 === 0), await runSteps(theirs, batch, run % 2 === 0), message);

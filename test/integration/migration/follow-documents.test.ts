@@ -1,6 +1,6 @@
 /** `cartwheel follow` and `REPLICAOF` with a source that evaluates JSON paths differently. */
 import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Redis } from 'ioredis';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { byMode, SEED } from '../../run-mode.js';
@@ -69,7 +69,7 @@ test.serial('REPLICAOF reaches the offset of the source only with equal document
       ),
     );
   const transactions = fc.array(fc.array(command, { minLength: 1, maxLength: 4 }), { minLength: 12, maxLength: 20 });
-  for (const round of fc.sample(transactions, { numRuns: byMode(3, 30), seed: SEED })) {
+  for (const round of await fc.sample(transactions, { numRuns: byMode(3, 30), seed: SEED })) {
     // The copy of this document includes the delayed commands, which must not be applied to it again.
     source.sendUntil(source.offset);
     await source.write('JSON.SET a $ [1,2,3]');

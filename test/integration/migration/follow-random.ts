@@ -1,6 +1,6 @@
 /** Writes randomly to a real Redis while `cartwheel follow` is stalled, disconnected, killed and restarted. */
 import type { ExecutionContext } from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { pause, waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { assertVerified, connectEmptied, FollowRun, startProxy, startSource, untilInfo } from './follow-fixtures.js';
@@ -53,7 +53,7 @@ export async function copyUnderFaults(t: ExecutionContext, port: number, scenari
   await untilInfo(ours, /master_link_status:up/);
 
   const order = fc.shuffledSubarray([...FAULTS], { minLength: FAULTS.length });
-  for (const fault of fc.sample(order, { seed, numRuns: rounds }).flat()) {
+  for (const fault of (await fc.sample(order, { seed, numRuns: rounds })).flat()) {
     const proxy = fault.endsWith('target') ? toTarget : toSource;
     if (fault.startsWith('stall')) {
       proxy.stall();

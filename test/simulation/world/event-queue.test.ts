@@ -1,10 +1,10 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { EventQueue } from './event-queue.js';
 
-test('the event queue returns events in key order, and FIFO for equal keys', (t) => {
+test('the event queue returns events in key order, and FIFO for equal keys', async (t) => {
   const steps = fc.array(fc.oneof(fc.integer({ min: 0, max: 9 }), fc.constant('take' as const)), { maxLength: 3_000 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (plan) => {
       const queue = new EventQueue<{ readonly key: number; readonly order: number }>();
       let waiting: { readonly key: number; readonly order: number }[] = [];

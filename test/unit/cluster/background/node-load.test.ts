@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeLoad, encodeLoad, IDLE_LOAD, worstLoad } from '../../../../cluster/background/node-load.js';
 
 const loads = fc.record({
@@ -8,8 +8,8 @@ const loads = fc.record({
   isMinuteOnTarget: fc.boolean(),
 });
 
-test('a load report round-trips through its encoding', (t) => {
-  fc.assert(fc.property(loads, (load) => t.deepEqual(decodeLoad(encodeLoad(load)), load)));
+test('a load report round-trips through its encoding', async (t) => {
+  await fc.assert(fc.property(loads, (load) => t.deepEqual(decodeLoad(encodeLoad(load)), load)));
   t.is(decodeLoad(encodeLoad({ ...IDLE_LOAD, pressure: Number.POSITIVE_INFINITY }))?.pressure, (2 ** 32 - 1) / 1000);
 });
 
@@ -19,9 +19,9 @@ test('a truncated load report is rejected, and trailing bytes are ignored', (t) 
   t.deepEqual(decodeLoad(Buffer.concat([bytes, Buffer.of(7)])), IDLE_LOAD);
 });
 
-test('the worst load is at least as high as each input', (t) => {
+test('the worst load is at least as high as each input', async (t) => {
   t.deepEqual(worstLoad([]), IDLE_LOAD);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(loads), (all) => {
       const { isBusy, pressure, isMinuteOnTarget } = worstLoad(all);
       for (const each of all) {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   COOLDOWN_TICKS,
   PROBE_PERIOD_TICKS,
@@ -179,7 +179,7 @@ test('without a configured target, the controller periodically probes baseline l
   t.is(new Set(rates).size, 2);
 });
 
-test('the rate stays within its bounds for any measurements', (t) => {
+test('the rate stays within its bounds for any measurements', async (t) => {
   const us = fc.option(fc.integer({ min: 0, max: 2 ** 31 }), { nil: undefined });
   const sample = fc.record({
     operations: fc.integer({ min: 0, max: 2 * QUIET_OPERATIONS }),
@@ -196,7 +196,7 @@ test('the rate stays within its bounds for any measurements', (t) => {
       isMinuteOnTarget: fc.boolean(),
     }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(sample, { maxLength: 200 }), fc.constantFrom(0, 20), (samples, targetMs) => {
       const controller = new RateController({ ...OPTIONS, targetMs });
       for (const each of samples) {

@@ -1,10 +1,10 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SlidingHistogram } from '../../../../cluster/background/sliding-histogram.js';
 
-test('a quantile is at most an eighth above the true one', (t) => {
+test('a quantile is at most an eighth above the true one', async (t) => {
   const durations = fc.array(fc.integer({ min: 8, max: 2 ** 31 - 1 }), { minLength: 1, maxLength: 300 });
-  fc.assert(
+  await fc.assert(
     fc.property(durations, fc.constantFrom(0.5, 0.9, 0.99), (all, share) => {
       const histogram = new SlidingHistogram(1);
       for (const us of all) histogram.record(us);

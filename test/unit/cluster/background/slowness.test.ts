@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { DELAY_REPORT, NO_DELAYS, outlierOf } from '../../../../cluster/background/slowness/delays.js';
 import { SlowState } from '../../../../cluster/background/slowness/slow-state.js';
 import { encode } from '../../../../cluster/bytes/codecs.js';
@@ -11,14 +11,14 @@ test('a report of delays keeps its bytes', (t) => {
   t.is(bytes.toString('hex'), '0100010201000000000000000000');
 });
 
-test('at most half of the nodes are outliers, and none if their delays are within a factor of four', (t) => {
+test('at most half of the nodes are outliers, and none if their delays are within a factor of four', async (t) => {
   const countOutliers = (all: number[]) => {
     const delays = all.map((cpu) => ({ ...NO_DELAYS, cpu }));
     return delays.filter((own, at) => outlierOf(own, delays.toSpliced(at, 1), MARGIN_US)).length;
   };
   const isRight = (all: number[]) =>
     2 * countOutliers(all) <= all.length && countOutliers(all.map((us) => 100_000 + us)) === 0;
-  t.notThrows(() => fc.assert(fc.property(fc.array(fc.nat(300_000), { maxLength: 5 }), isRight)));
+  await t.notThrowsAsync(fc.assert(fc.property(fc.array(fc.nat(300_000), { maxLength: 5 }), isRight)));
   t.is(countOutliers([1_000, 1_000, 20_000]), 1);
 });
 

@@ -1,10 +1,10 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BoundedCache } from '../../../../cluster/bytes/bounded-cache.js';
 
 const WEIGHT_MAX = 40;
 
-test('a cache stays within its weight, returns only the latest values, and keeps an entry that is in use', (t) => {
+test('a cache stays within its weight, returns only the latest values, and keeps an entry that is in use', async (t) => {
   const writes = fc.array(fc.tuple(fc.constantFrom(...'abcdefghijkl'), fc.integer({ min: 1, max: 25 })), {
     size: 'max',
     maxLength: 60,
@@ -23,5 +23,5 @@ test('a cache stays within its weight, returns only the latest values, and keeps
     });
     t.true(kept.reduce((sum, [, weight]) => sum + weight, 0) <= WEIGHT_MAX);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });

@@ -1,12 +1,12 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BufferPool, POOLED_BYTES_MIN, type PooledBlock } from '../../../../cluster/bytes/buffer-pool.js';
 
 const MIB = 1024 * 1024;
 const length = fc.oneof(fc.integer({ min: 1, max: 64 * 1024 }), fc.integer({ min: 1, max: 12 * MIB }));
 
-test('a block is at most slightly larger than requested and is not reused until released', (t) => {
-  fc.assert(
+test('a block is at most slightly larger than requested and is not reused until released', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(length, fc.boolean()), { maxLength: 30 }), (steps) => {
       const pool = new BufferPool();
       const taken = new Set<PooledBlock>();

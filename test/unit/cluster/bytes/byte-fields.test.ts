@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FieldReader, FieldWriter, MalformedFields } from '../../../../cluster/bytes/byte-fields.js';
 
 type Field =
@@ -46,8 +46,8 @@ function read(bytes: Buffer, fields: readonly Field[]): unknown[] {
   return values;
 }
 
-test('fields round-trip while the buffer grows', (t) => {
-  fc.assert(
+test('fields round-trip while the buffer grows', async (t) => {
+  await fc.assert(
     fc.property(fc.array(anyField, { maxLength: 12 }), (fields) => {
       t.deepEqual(
         read(write(fields), fields),
@@ -57,8 +57,8 @@ test('fields round-trip while the buffer grows', (t) => {
   );
 });
 
-test('truncated fields and trailing bytes are malformed', (t) => {
-  fc.assert(
+test('truncated fields and trailing bytes are malformed', async (t) => {
+  await fc.assert(
     fc.property(fc.array(anyField, { minLength: 1, maxLength: 5 }), fc.nat(), (fields, at) => {
       const bytes = write(fields);
       t.throws(() => read(bytes.subarray(0, at % bytes.length), fields), { instanceOf: MalformedFields });

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compileBytesGlob, compileExactGlob, compileGlob } from '../../../../cluster/bytes/glob.js';
 
 const CASES: readonly (readonly [pattern: string, text: string, matches: boolean])[] = [
@@ -32,9 +32,9 @@ test('patterns match as in Redis', (t) => {
   for (const [pattern, text, matches] of CASES) t.is(compileGlob(pattern)(text), matches, `${pattern} ${text}`);
 });
 
-test('glob patterns agree with the equivalent regular expressions', (t) => {
+test('glob patterns agree with the equivalent regular expressions', async (t) => {
   const letter = fc.constantFrom('a', 'b', '*', '?');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(letter, { maxLength: 8 }), fc.stringMatching(/^[ab]{0,8}$/), (pattern, text) => {
       const source = pattern.map((one) => (one === '*' ? '.*' : one === '?' ? '.' : one)).join('');
       t.is(compileGlob(pattern.join(''))(text), new RegExp(`^${source}$`).test(text));
@@ -47,18 +47,18 @@ test('a glob with many stars causes no exponential backtracking', (t) => {
   t.false(compileGlob(pattern)('a'.repeat(2000)));
 });
 
-test('any pattern is accepted', (t) => {
-  fc.assert(
+test('any pattern is accepted', async (t) => {
+  await fc.assert(
     fc.property(fc.string(), fc.string(), (pattern, text) => {
       t.is(typeof compileGlob(pattern)(text), 'boolean');
     }),
   );
 });
 
-test('a pattern matches bytes as it matches their text', (t) => {
+test('a pattern matches bytes as it matches their text', async (t) => {
   const joined = (letters: string) =>
     fc.array(fc.constantFrom(...letters), { maxLength: 4 }).map((all) => all.join(''));
-  fc.assert(
+  await fc.assert(
     fc.property(joined('aaé*?[]\\'), fc.boolean(), joined('aaé*['), (start, hasStar, text) => {
       const pattern = hasStar ? `${start}*` : start;
       t.is(compileBytesGlob(pattern)(Buffer.from(text, 'latin1')), compileExactGlob(pattern)(text));

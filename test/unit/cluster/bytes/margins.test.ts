@@ -1,10 +1,10 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { allocWithMargins, surround } from '../../../../cluster/bytes/margins.js';
 
-test('a value can be surrounded repeatedly, and no result overwrites another', (t) => {
+test('a value can be surrounded repeatedly, and no result overwrites another', async (t) => {
   const frames = fc.array(fc.tuple(fc.nat(140), fc.nat(140)), { maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 900, max: 5000 }), frames, (length, sizes) => {
       const value = allocWithMargins(length).fill(255);
       const results = sizes.map(([before, after], mark) =>

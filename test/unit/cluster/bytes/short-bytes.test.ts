@@ -1,10 +1,10 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { binaryText, bytesOfText, copyOf, sharedCopyOf } from '../../../../cluster/bytes/short-bytes.js';
 
-test('short and long texts are read, written and copied as Buffer does it, whatever was read before', (t) => {
+test('short and long texts are read, written and copied as Buffer does it, whatever was read before', async (t) => {
   const parts = fc.tuple(fc.uint8Array({ maxLength: 120, size: 'max' }), fc.nat(120), fc.nat(120));
-  fc.assert(
+  await fc.assert(
     fc.property(parts, ([given, a, b]) => {
       const bytes = Buffer.from(given);
       const [start, end] = [Math.min(a, b, bytes.length), Math.min(Math.max(a, b), bytes.length)];

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { sipHash39 } from '../../../../cluster/bytes/sip-hash.js';
 
 const KEY = Buffer.from(Array.from({ length: 16 }, (_, i) => i));
@@ -48,9 +48,9 @@ test('the hash matches the test vector in the SipHash paper', (t) => {
   t.is(sipHash39(KEY, text.toString('latin1')), 0x6149be45e5);
 });
 
-test('sipHash39 returns the low 39 bits of SipHash-2-4 for any key and text', (t) => {
+test('sipHash39 returns the low 39 bits of SipHash-2-4 for any key and text', async (t) => {
   const key = fc.uint8Array({ minLength: 16, maxLength: 16 });
-  fc.assert(
+  await fc.assert(
     fc.property(key, fc.uint8Array({ maxLength: 600 }), (keyBytes, textBytes) => {
       const [keyBuffer, text] = [Buffer.from(keyBytes), Buffer.from(textBytes)];
       t.is(BigInt(sipHash39(keyBuffer, text.toString('latin1'))), BigInt.asUintN(39, reference(keyBuffer, text)));

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { elementsIn } from '../../../../cluster/collections/element-rows.js';
 import { Growth } from '../../../../cluster/collections/growth.js';
 import type { Failure } from '../../../../cluster/failure.js';
@@ -99,7 +99,7 @@ for (const [type, [first, command]] of Object.entries(TYPES)) {
       { weight: 1, arbitrary: fc.constant('meet' as const) },
     );
     await fc.assert(
-      fc.asyncProperty(fc.boolean(), fc.array(step, { maxLength: 24, size: 'max' }), async (hasCommonPast, steps) => {
+      fc.property(fc.boolean(), fc.array(step, { maxLength: 24, size: 'max' }), async (hasCommonPast, steps) => {
         const sides = [new Side('1'.repeat(16) as ActorId), new Side('2'.repeat(16) as ActorId, 1)] as const;
         sides[0].run(...first);
         if (hasCommonPast) meet(...sides);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { dataTypeOf } from '../../../../cluster/collections/key-command.js';
 import { CACHED_ROW_BYTES_MIN, CACHED_ROW_OVERHEAD_BYTES } from '../../../../cluster/collections/limits.js';
 import { OneRow, OneRowCache } from '../../../../cluster/collections/one-row.js';
@@ -59,7 +59,7 @@ test('a value is returned once, and only while its object and the last flush are
   t.is(key.checkOut(cache), undefined);
 });
 
-test('the cache stays within its limit, and never returns the value of an object that has changed', (t) => {
+test('the cache stays within its limit, and never returns the value of an object that has changed', async (t) => {
   const step = fc.record({
     at: fc.nat(KEYS - 1),
     what: fc.constantFrom('use', 'use', 'check in', 'write', 'lengthen'),
@@ -67,7 +67,7 @@ test('the cache stays within its limit, and never returns the value of an object
   });
   let hits = 0;
   let fullest = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.nat(KEYS * CACHED_ROW_OVERHEAD_BYTES),
       fc.array(step, { maxLength: 60, size: 'max' }),

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeBatch, VERDICTS } from '../../../../cluster/quorum/batches/batch-message.js';
 import { clockIn, decodeObject, encodeObject, type ObjectBytes } from '../../../../cluster/versioning/codec.js';
 import { joinBytes } from '../../../../cluster/versioning/encoded.js';
@@ -138,7 +138,7 @@ const remoteWrite = fc.record({
 
 test('an increment has the same result whether this node or only the other replicas hold a write', async (t) => {
   await fc.assert(
-    fc.asyncProperty(remoteWrite, async ({ hasSeen: isLater, atMs, kind, by }) => {
+    fc.property(remoteWrite, async ({ hasSeen: isLater, atMs, kind, by }) => {
       const results = [];
       for (const isHeldHere of [false, true]) {
         const { scripted, base, epoch, client, replicas, settle: respondToAll } = await open();

@@ -33,8 +33,8 @@ test('the membership event encoding is stable', (t) => {
   }
 });
 
-test('membership events round-trip, and are rejected if truncated or extended', (t) => {
-  fc.assert(
+test('membership events round-trip, and are rejected if truncated or extended', async (t) => {
+  await fc.assert(
     fc.property(anyLog, (events) => {
       for (const event of events) {
         t.deepEqual(readEvent(event.bytes), event);
@@ -57,8 +57,8 @@ test('an event from a later version is kept verbatim but not interpreted', (t) =
   }
 });
 
-test('random bytes decode to an event or an error', (t) => {
-  fc.assert(
+test('random bytes decode to an event or an error', async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 120 }), (bytes) => {
       const read = readEvent(Buffer.from(bytes));
       t.true(typeof read === 'string' || read.bytes.equals(bytes));

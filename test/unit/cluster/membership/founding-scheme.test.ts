@@ -28,7 +28,7 @@ async function restart(node: GossipNode): Promise<void> {
 
 test('a cluster keeps its scheme when nodes join, and when founders lose their disks and reach no node', async (t) => {
   const victims = fc.shuffledSubarray([0, 1, 2, 3, 4], { minLength: 1, maxLength: 4 });
-  const keeps = fc.asyncProperty(anyScheme, victims, fc.boolean(), async (scheme, lost, isCutOff) => {
+  const keeps = fc.property(anyScheme, victims, fc.boolean(), async (scheme, lost, isCutOff) => {
     const net = new GossipNet();
     for (const member of founders) await net.add(member).start({ founders, scheme });
     await net.add(memberAt(6)).start({ seeds });
@@ -54,7 +54,7 @@ test('a cluster keeps its scheme when nodes join, and when founders lose their d
 
 test('founders that start with different schemes and on different sides of a partition end with one', async (t) => {
   const starts = fc.array(fc.record({ scheme: anyScheme, side: fc.nat(2) }), { minLength: 5, maxLength: 5 });
-  const agree = fc.asyncProperty(starts, async (drawn) => {
+  const agree = fc.property(starts, async (drawn) => {
     const net = new GossipNet();
     for (const [at, { scheme, side }] of drawn.entries()) {
       net.sides.set(founders[at].id, side);

@@ -39,8 +39,8 @@ const messages: fc.Arbitrary<GossipMessage> = fc.oneof(
   fc.record({ step: fc.constant('refused' as const), text: fc.string() }),
 );
 
-test('gossip messages round-trip, and are rejected if truncated or extended', (t) => {
-  fc.assert(
+test('gossip messages round-trip, and are rejected if truncated or extended', async (t) => {
+  await fc.assert(
     fc.property(messages, (message) => {
       const bytes = encodeGossip(message);
       t.deepEqual(decodeGossip(bytes), message);
@@ -53,8 +53,8 @@ test('gossip messages round-trip, and are rejected if truncated or extended', (t
   );
 });
 
-test('random bytes decode to a gossip message or an error', (t) => {
-  fc.assert(
+test('random bytes decode to a gossip message or an error', async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(7), (bytes, step) => {
       const read = decodeGossip(Buffer.from([1, step, ...bytes]));
       t.true(typeof read === 'string' || typeof read.step === 'string');

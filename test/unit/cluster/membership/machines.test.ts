@@ -12,7 +12,7 @@ function preferenceLists(events: readonly MembershipEvent[]): (readonly NodeId[]
   return Array.from({ length: PARTITIONS }, (_, at) => ring.preferenceList(at as Partition));
 }
 
-test('without a spread event, a node that does not understand machine events computes the same replicas', (t) => {
+test('without a spread event, a node that does not understand machine events computes the same replicas', async (t) => {
   const property = fc.property(anyLog, (log) => {
     const events = log.filter(({ content }) => content?.kind !== 'spread');
     const asOlder = events.map((event) =>
@@ -20,10 +20,10 @@ test('without a spread event, a node that does not understand machine events com
     );
     t.deepEqual(preferenceLists(events), preferenceLists(asOlder));
   });
-  fc.assert(property, { numRuns: 50 });
+  await fc.assert(property, { numRuns: 50 });
 });
 
-test('after a spread event, the primaries are on as many machines as possible, and stay when nodes move', (t) => {
+test('after a spread event, the primaries are on as many machines as possible, and stay when nodes move', async (t) => {
   const layouts = fc.array(fc.constantFrom('a', 'b', 'c', 'd'), { minLength: 3, maxLength: 8 });
   const property = fc.property(layouts, (layout) => {
     const spread = [...layout.map((machine, k) => runsOn(k + 1, machine)), { kind: 'spread', node: idAt(1) } as const];
@@ -34,7 +34,7 @@ test('after a spread event, the primaries are on as many machines as possible, a
     const moved = eventsOf([...spread, ...layout.map((_, k) => runsOn(k + 1, 'e'))]);
     t.deepEqual(preferenceLists([...founded(layout.length), ...moved]), lists);
   });
-  fc.assert(property, { numRuns: 50 });
+  await fc.assert(property, { numRuns: 50 });
 });
 
 test("a node's machine survives other changes, and is its host again once the option is removed", (t) => {

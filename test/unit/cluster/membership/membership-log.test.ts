@@ -20,8 +20,8 @@ import {
   viewOf,
 } from './membership-fixtures.js';
 
-test('the union of membership logs is commutative, associative and idempotent', (t) => {
-  fc.assert(
+test('the union of membership logs is commutative, associative and idempotent', async (t) => {
+  await fc.assert(
     fc.property(anyLog, fc.array(fc.nat(2), { minLength: 23, maxLength: 23 }), (events, parts) => {
       const [a, b, c] = [0, 1, 2].map((part) => events.filter((_, at) => at < 3 || parts[at] === part)) as [
         typeof events,
@@ -37,11 +37,11 @@ test('the union of membership logs is commutative, associative and idempotent', 
   );
 });
 
-test('the ring is independent of the order in which events arrive', (t) => {
+test('the ring is independent of the order in which events arrive', async (t) => {
   const shuffled = anyLog.chain((events) =>
     fc.tuple(fc.constant(events), fc.shuffledSubarray(events, { minLength: events.length })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(shuffled, ([events, others]) => {
       const view = viewOf();
       for (const event of others) view.addEvents([event]);

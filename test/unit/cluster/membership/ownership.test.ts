@@ -59,8 +59,8 @@ test('the ownership encoding is stable', (t) => {
   }
 });
 
-test('merging ownership is commutative, associative and idempotent', (t) => {
-  fc.assert(
+test('merging ownership is commutative, associative and idempotent', async (t) => {
+  await fc.assert(
     fc.property(anyOwnership, anyOwnership, anyOwnership, (a, b, c) => {
       t.deepEqual(mergeOwnership(a, b), mergeOwnership(b, a));
       t.deepEqual(mergeOwnership(mergeOwnership(a, b), c), mergeOwnership(a, mergeOwnership(b, c)));
@@ -69,8 +69,8 @@ test('merging ownership is commutative, associative and idempotent', (t) => {
   );
 });
 
-test('ownership digests differ exactly when one node is ahead or behind', (t) => {
-  fc.assert(
+test('ownership digests differ exactly when one node is ahead or behind', async (t) => {
+  await fc.assert(
     fc.property(anyOwnership, anyOwnership, (a, b) => {
       const [one, other] = [new OwnershipTable(), new OwnershipTable()];
       one.merge(a);
@@ -85,8 +85,8 @@ test('ownership digests differ exactly when one node is ahead or behind', (t) =>
   );
 });
 
-test('the ownership digest is independent of merge order', (t) => {
-  fc.assert(
+test('the ownership digest is independent of merge order', async (t) => {
+  await fc.assert(
     fc.property(fc.array(anyOwnership, { maxLength: 6 }), (received) => {
       const [one, other] = [new OwnershipTable(), new OwnershipTable()];
       for (const ownership of received) one.merge(ownership);

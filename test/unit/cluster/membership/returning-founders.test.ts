@@ -22,7 +22,7 @@ async function restart(node: GossipNode): Promise<void> {
 }
 
 test('removed founders return on empty directories, also if they first reach only each other', async (t) => {
-  const returns = fc.asyncProperty(fc.array(loss, { minLength: 1, maxLength: 3 }), async (losses) => {
+  const returns = fc.property(fc.array(loss, { minLength: 1, maxLength: 3 }), async (losses) => {
     const net = new GossipNet();
     const { timers } = net;
     for (const member of founders) await net.add(member).start({ founders });

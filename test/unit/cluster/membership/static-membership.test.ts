@@ -65,9 +65,9 @@ test('the id of a node is 40 hex digits and depends on its address only', (t) =>
   t.not(nodeIdOf('127.0.0.1', 17001), nodeIdOf('127.0.0.1', 17002));
 });
 
-test('every node derives the same members and ring from its peer list', (t) => {
+test('every node derives the same members and ring from its peer list', async (t) => {
   const lists = fc.shuffledSubarray([...THREE], { minLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(lists, lists, fc.boolean(), ([self, ...others], [other, ...rest], withSelf) => {
       if (self === undefined || other === undefined) return false;
       const one = new StaticMembership(self, withSelf ? [self, ...others] : others, 256);

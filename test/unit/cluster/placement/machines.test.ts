@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { keepsSecondMachine, lacksSecondMachine, sharedMachinesOf } from '../../../../cluster/placement/machines.js';
 import type { Placement } from '../../../../cluster/placement/placement.js';
 import type { Target } from '../../../../cluster/placement/target.js';
@@ -15,15 +15,15 @@ function placementOn(layout: readonly string[]): Placement {
   return { targets, n: N, written: N, ownPosition: layout.length - 1, sharedMachines } as unknown as Placement;
 }
 
-test('the loss of one machine never leaves a write without its second machine', (t) => {
+test('the loss of one machine never leaves a write without its second machine', async (t) => {
   const property = fc.property(LAYOUTS, fc.boolean(), (layout, sloppy) => {
     for (const lost of layout)
       t.false(lacksSecondMachine(placementOn(layout), { w: 2, sloppy }, ({ machine }) => machine !== lost));
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
-test("a former replica keeps a row while it is the row's second machine, unless no primary could replace it", (t) => {
+test("a former replica keeps a row while it is the row's second machine, unless no primary could replace it", async (t) => {
   const property = fc.property(LAYOUTS, fc.subarray([0, 1, 2], { minLength: 2 }), (layout, holding) => {
     const placement = placementOn(layout);
     const after = new Set(holding.map((at) => layout[at]));
@@ -32,7 +32,7 @@ test("a former replica keeps a row while it is the row's second machine, unless 
     const mustKeep = isSecond && new Set(layout.slice(0, N)).size > 1;
     t.is(keepsSecondMachine(placement, { w: 2, sloppy: true }, holders), !mustKeep);
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 test('a machine holds a quorum if it has W primaries, and at least two', (t) => {

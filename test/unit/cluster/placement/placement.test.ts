@@ -1,7 +1,8 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { assignRoles, type Placement, roleAt } from '../../../../cluster/placement/placement.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
+import { draws } from '../../draws.js';
 
 const LETTERS = 'ABCDEFGHIJ';
 
@@ -48,17 +49,17 @@ const situations = fc
     size: fc.integer({ min: 1, max: LETTERS.length }),
     leaving: fc.nat(3),
     n: fc.integer({ min: 1, max: 5 }),
-    held: fc.infiniteStream(fc.boolean()),
+    held: draws(fc.boolean()),
   })
   .map(({ size, leaving, n, held }) => {
     const list = idsOf(LETTERS.slice(0, size));
-    const holders = list.filter(() => held.next().value === true);
+    const holders = list.filter(() => held());
     const members = Math.max(1, size - leaving);
     return { list, members, n, holders, roles: assignRoles(list, members, n, (id) => holders.includes(id)) };
   });
 
-test('each node has one role, and the primaries hold the partition if any node does', (t) => {
-  fc.assert(
+test('each node has one role, and the primaries hold the partition if any node does', async (t) => {
+  await fc.assert(
     fc.property(situations, ({ list, members, n, holders, roles }) => {
       const { primaries, receivers, retiring, fallbacks } = roles;
       t.deepEqual([...primaries, ...receivers, ...retiring, ...fallbacks].toSorted(), list.toSorted());
@@ -69,8 +70,8 @@ test('each node has one role, and the primaries hold the partition if any node d
   );
 });
 
-test('every assigned owner is a primary or receiver, and every holder receives writes', (t) => {
-  fc.assert(
+test('every assigned owner is a primary or receiver, and every holder receives writes', async (t) => {
+  await fc.assert(
     fc.property(situations, ({ list, members, n, holders, roles }) => {
       const wanted = list.slice(0, Math.min(n, members));
       for (const id of wanted) t.true(roles.primaries.includes(id) || roles.receivers.includes(id));
@@ -82,8 +83,8 @@ test('every assigned owner is a primary or receiver, and every holder receives w
   );
 });
 
-test('without rebalancing, roles follow the ring', (t) => {
-  fc.assert(
+test('without rebalancing, roles follow the ring', async (t) => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 10 }), fc.integer({ min: 1, max: 5 }), (size, n) => {
       const list = idsOf(LETTERS.slice(0, size));
       const roles = assignRoles(list, size, n, (id) => list.indexOf(id) < n);
@@ -94,18 +95,18 @@ test('without rebalancing, roles follow the ring', (t) => {
   );
 });
 
-test('all membership views write to the same nodes until a holder retires', (t) => {
-  fc.assert(
+test('all membership views write to the same nodes until a holder retires', async (t) => {
+  await fc.assert(
     fc.property(
       fc.shuffledSubarray(idsOf(LETTERS), { minLength: 4 }),
       fc.shuffledSubarray(idsOf(LETTERS), { minLength: 3, maxLength: 3 }),
-      fc.infiniteStream(fc.boolean()),
+      draws(fc.boolean()),
       (list, before, declared) => {
         const wanted = list.slice(0, 3);
         const all = [...new Set([...before.filter((id) => list.includes(id)), ...wanted])].toSorted();
         fc.pre(before.every((id) => list.includes(id)));
         // Any subset of the new owners has declared ownership. All previous holders still hold the partition.
-        const holders = all.filter((id) => before.includes(id) || declared.next().value === true);
+        const holders = all.filter((id) => before.includes(id) || declared());
         const { primaries, receivers, retiring } = assignRoles(list, list.length, 3, (id) => holders.includes(id));
         t.deepEqual([...primaries, ...receivers, ...retiring].toSorted(), all);
         t.is(primaries.length, 3);

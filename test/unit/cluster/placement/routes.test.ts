@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Member, Membership } from '../../../../cluster/membership/membership.js';
 import { Routes } from '../../../../cluster/placement/routes.js';
 import { firstReachable, isReachable } from '../../../../cluster/placement/target.js';
@@ -126,7 +126,7 @@ test('a node without a connection is passed over, and a new connection makes a n
   t.not(after[2], before[2]);
 });
 
-test('the owned partitions agree with the placements for any membership, ownership and links', (t) => {
+test('the owned partitions agree with the placements for any membership, ownership and links', async (t) => {
   const some = fc.subarray([A, B, C]);
   const worlds = fc.record({
     linked: some,
@@ -134,7 +134,7 @@ test('the owned partitions agree with the placements for any membership, ownersh
     holders: fc.array(some, { minLength: 3, maxLength: 3 }),
     n: fc.integer({ min: 1, max: 4 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(worlds, ({ linked, members, holders, n }) => {
       const membership = membershipOf();
       const peers = linked.map((id) => [id, new FakePeer(id).asPeer()] as const);

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LOG } from '../../../../cluster/storage/replica/replica.js';
 import { decodeObject, type ObjectBytes } from '../../../../cluster/versioning/codec.js';
 import { joinBytes, sameObject, versionFingerprint } from '../../../../cluster/versioning/encoded.js';
@@ -444,7 +444,7 @@ test('a get of a key outside the preference list is forwarded', async (t) => {
 test('however the replicas answer, a get is answered once, and with R answers it does not fail', async (t) => {
   const anyBehaviour = fc.constantFrom('old', 'new', 'beside', 'nothing', 'timeout', 'refused', 'refuses', 'down');
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(anyBehaviour, { minLength: 3, maxLength: 3 }),
       fc.constantFrom(undefined, OLD, CONCURRENT),
       fc.integer({ min: 1, max: 4 }),

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { byMode } from '../../../run-mode.js';
 import { actorNamed, counterAt, objectWith, ScriptedNode } from '../../scripted-node.js';
 
@@ -14,7 +14,7 @@ const step = fc.record({
 
 test('the fast path of a local put stores the same objects as the quorum path', async (t) => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 30 }), async (steps) => {
       const left = [];
       // Log durability forces the quorum path.
       for (const durability of ['buffer', 'log'] as const) {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { VersioningDependencies } from '../../../../cluster/quorum/dependencies.js';
 import { PUT_CLOCK_ENTRIES_MAX } from '../../../../cluster/quorum/limits.js';
 import { isPlainReplacement, successorOf } from '../../../../cluster/quorum/successor.js';
@@ -63,8 +63,8 @@ const anySmallContext = anyContext.map(
   (clock) => clock && new Map([...clock].filter(([, counter]) => counter < FIRST_COUNTER)),
 );
 
-test('a put matches the reference model on both code paths', (t) => {
-  fc.assert(
+test('a put matches the reference model on both code paths', async (t) => {
+  await fc.assert(
     fc.property(
       anyCurrent,
       anySmallContext,
@@ -91,8 +91,8 @@ test('a put matches the reference model on both code paths', (t) => {
   );
 });
 
-test('a put truncates the clock to the limit, except for entries of siblings', (t) => {
-  fc.assert(
+test('a put truncates the clock to the limit, except for entries of siblings', async (t) => {
+  await fc.assert(
     fc.property(anyCurrent, anySmallContext, anyValues, anyActor, fc.integer({ min: 1, max: 4 }), (...drawn) => {
       const [current, context, written, actor, clockEntriesMax] = drawn;
       const encoded = current && encodeObject(current);

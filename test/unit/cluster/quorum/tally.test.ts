@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { QUORUM_FAILED, QUORUM_MET, QUORUM_PENDING, Tally } from '../../../../cluster/quorum/tally.js';
 
 /**
@@ -43,8 +43,8 @@ test('transitional replicas count towards W only in a sloppy quorum', (t) => {
 const responsesOf = (letters: string, minLength: number): fc.Arbitrary<string> =>
   fc.string({ unit: fc.constantFrom(...letters), minLength, maxLength: 5 });
 
-test('without failures, an acknowledged write is on W of any N of the old and new replicas', (t) => {
-  fc.assert(
+test('without failures, an acknowledged write is on W of any N of the old and new replicas', async (t) => {
+  await fc.assert(
     fc.property(responsesOf('a?', 1), responsesOf('A!', 0), (regular, transitional) => {
       const n = regular.length;
       const w = Math.floor(n / 2) + 1;
@@ -54,9 +54,9 @@ test('without failures, an acknowledged write is on W of any N of the old and ne
   );
 });
 
-test('a verdict is final, and is reached once no response is outstanding', (t) => {
+test('a verdict is final, and is reached once no response is outstanding', async (t) => {
   const quorums = fc.integer({ min: 1, max: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(responsesOf('afAF', 1), quorums, fc.boolean(), (responses, quorum, isSloppy) => {
       const last = tallyOf(responses, isSloppy).verdict(quorum);
       t.not(last, QUORUM_PENDING);

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { QUORUM_MET, Tally } from '../../../../cluster/quorum/tally.js';
 import { canAcknowledge, type WriteRule, weakestRule } from '../../../../cluster/quorum/write-rule.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
@@ -34,16 +34,16 @@ function isAcknowledged(holders: Nodes, { w, writeZones, writeMachines }: WriteR
   return tally.verdict(w) === QUORUM_MET;
 }
 
-test('nodes can acknowledge a write exactly if the write path accepts the responses of some of them', (t) => {
+test('nodes can acknowledge a write exactly if the write path accepts the responses of some of them', async (t) => {
   const property = fc.property(NODES, RULE, (nodes, rule) => {
     return canAcknowledge(nodes, rule) === subsetsOf(nodes).some((holders) => isAcknowledged(holders, rule));
   });
-  t.notThrows(() => fc.assert(property, { numRuns: 1_000 }));
+  await t.notThrowsAsync(fc.assert(property, { numRuns: 1_000 }));
 });
 
-test('a write under any of several rules meets the weakest rule', (t) => {
+test('a write under any of several rules meets the weakest rule', async (t) => {
   const property = fc.property(NODES, fc.array(RULE, { maxLength: 3 }), (nodes, rules) => {
     return canAcknowledge(nodes, weakestRule(rules)) || !rules.some((rule) => isAcknowledged(nodes, rule));
   });
-  t.notThrows(() => fc.assert(property, { numRuns: 1_000 }));
+  await t.notThrowsAsync(fc.assert(property, { numRuns: 1_000 }));
 });

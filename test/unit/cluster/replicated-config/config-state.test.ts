@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   decodeConfigRequest,
   decodePart,
@@ -33,8 +33,8 @@ function normalize({ flushedUpTo, versions }: ConfigState): unknown {
   return [flushedUpTo, [...versions].sort(([a], [b]) => (a < b ? -1 : 1))];
 }
 
-test('joining config states is commutative, associative and idempotent', (t) => {
-  fc.assert(
+test('joining config states is commutative, associative and idempotent', async (t) => {
+  await fc.assert(
     fc.property(anyState, anyState, anyState, (a, b, c) => {
       t.deepEqual(normalize(joinConfig(a, b)), normalize(joinConfig(b, a)));
       const [left, right] = [joinConfig(joinConfig(a, b), c), joinConfig(a, joinConfig(b, c))];
@@ -56,8 +56,8 @@ test('only the latest config deletions are kept, and older ones are ignored', (t
   t.is(joinConfig(state, { flushedUpTo: 0, versions: new Map([deletion(5)]) }), state);
 });
 
-test('a config state survives encoding and decoding', (t) => {
-  fc.assert(
+test('a config state survives encoding and decoding', async (t) => {
+  await fc.assert(
     fc.property(anyState, (state) => {
       t.deepEqual(decodePart(encodePart(state)), state);
       t.deepEqual(decodeConfigRequest(encodeConfigRequest({ kind: 'news', part: state })), {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   type Address,
   addressName,
@@ -19,8 +19,8 @@ function ownerAt(db: number, key: string): Address {
   return new Partitioner(PARTITIONS).addressOf(db, Buffer.from(key, 'latin1'));
 }
 
-test('an element address encodes its owner and name, and is in the partition of its owner', (t) => {
-  fc.assert(
+test('an element address encodes its owner and name, and is in the partition of its owner', async (t) => {
+  await fc.assert(
     fc.property(databases, binary, binary, (db, key, name) => {
       const owner = ownerAt(db, key);
       const element = owner.element(name);
@@ -36,8 +36,8 @@ test('an element address encodes its owner and name, and is in the partition of 
   t.is(ownerKey(ownerAt(0, long).element('e')), long);
 });
 
-test('the elements of one owner are contiguous and sorted by name', (t) => {
-  fc.assert(
+test('the elements of one owner are contiguous and sorted by name', async (t) => {
+  await fc.assert(
     fc.property(databases, binary, binary, binary, binary, binary, (db, key, first, second, otherKey, other) => {
       const owner = ownerAt(db, key);
       const names = [first, second].sort();
@@ -51,9 +51,9 @@ test('the elements of one owner are contiguous and sorted by name', (t) => {
   );
 });
 
-test('an address name round-trips its database and key, so names are unique', (t) => {
+test('an address name round-trips its database and key, so names are unique', async (t) => {
   const keys = fc.string({ unit: fc.constantFrom('\0', '\x01', 'a'), maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(0, 1, 97, 128), keys, (db, key) => {
       t.deepEqual(parseAddressName(addressName(db, key)), { db, key });
     }),

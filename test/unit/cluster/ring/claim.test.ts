@@ -52,8 +52,8 @@ test('there may be fewer partitions than nodes', (t) => {
   for (const primaries of primariesOf(owners, nodes, nodes.length)) t.is(new Set(primaries).size, nodes.length);
 });
 
-test('token counts of equal nodes differ by at most one, and three consecutive tokens have distinct owners', (t) => {
-  fc.assert(
+test('token counts of equal nodes differ by at most one, and three consecutive tokens have distinct owners', async (t) => {
+  await fc.assert(
     fc.property(nodeCounts, (count) => {
       const nodes = nodesOnOneHost(count);
       const owners = claim(PARTITIONS, nodes);
@@ -69,8 +69,8 @@ test('token counts of equal nodes differ by at most one, and three consecutive t
   );
 });
 
-test('a node is a primary of N partitions for each token, whatever the number of equal nodes', (t) => {
-  fc.assert(
+test('a node is a primary of N partitions for each token, whatever the number of equal nodes', async (t) => {
+  await fc.assert(
     fc.property(nodeCounts, fc.integer({ min: 1, max: N }), (count, n) => {
       const nodes = nodesOnOneHost(count);
       const owners = claim(PARTITIONS, nodes);
@@ -87,8 +87,8 @@ test('a node is a primary of N partitions for each token, whatever the number of
   );
 });
 
-test('tokens per unit of weight differ by at most one', (t) => {
-  fc.assert(
+test('tokens per unit of weight differ by at most one', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 1, max: 8 }), { minLength: 1, maxLength: 200 }), (weights) => {
       const nodes = weights.map((weight, k) => nodeNamed(`node ${k}`, { weight }));
       const tokens = tokensOf(claim(PARTITIONS, nodes), nodes);
@@ -105,8 +105,8 @@ const zonedNodes = fc
     locations.map(([zone, host], k) => nodeNamed(`node ${k}`, { zone: `zone ${zone}`, host: `host ${zone}.${host}` })),
   );
 
-test('the primaries are on distinct nodes and hosts and in as many zones as there are', (t) => {
-  fc.assert(
+test('the primaries are on distinct nodes and hosts and in as many zones as there are', async (t) => {
+  await fc.assert(
     fc.property(zonedNodes, fc.integer({ min: 1, max: 5 }), (nodes, n) => {
       const zones = new Set(nodes.map((node) => node.zone)).size;
       const hosts = new Set(nodes.map((node) => node.host)).size;
@@ -139,11 +139,11 @@ test('primary roles are spread evenly over zones of equal size and over their no
   }
 });
 
-test('the order in which the nodes are given does not matter', (t) => {
+test('the order in which the nodes are given does not matter', async (t) => {
   const shuffled = zonedNodes.chain((nodes) =>
     fc.tuple(fc.constant(nodes), fc.shuffledSubarray(nodes, { minLength: nodes.length })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(shuffled, nodeCounts, ([nodes, other], count) => {
       const before = claim(PARTITIONS, nodesOnOneHost(count));
       t.deepEqual(claim(PARTITIONS, other), claim(PARTITIONS, nodes));
@@ -153,8 +153,8 @@ test('the order in which the nodes are given does not matter', (t) => {
   );
 });
 
-test('nothing moves when nothing changes', (t) => {
-  fc.assert(
+test('nothing moves when nothing changes', async (t) => {
+  await fc.assert(
     fc.property(nodeCounts, (count) => {
       const nodes = nodesOnOneHost(count);
       const owners = claim(PARTITIONS, nodes);
@@ -172,8 +172,8 @@ function changed(nodes: readonly RingNode[], change: number, nextName: string): 
   return nodes.length === 1 ? [...nodes] : nodes.filter((_, k) => k !== -change % nodes.length);
 }
 
-test('a join or a leave moves at most 1.1 times the tokens that must move, and keeps the balance', (t) => {
-  fc.assert(
+test('a join or a leave moves at most 1.1 times the tokens that must move, and keeps the balance', async (t) => {
+  await fc.assert(
     fc.property(nodeCounts, changes, (count, steps) => {
       let nodes = nodesOnOneHost(count);
       let owners = claim(PARTITIONS, nodes);
@@ -196,8 +196,8 @@ test('a join or a leave moves at most 1.1 times the tokens that must move, and k
   );
 });
 
-test('several nodes may join and leave at once', (t) => {
-  fc.assert(
+test('several nodes may join and leave at once', async (t) => {
+  await fc.assert(
     fc.property(nodeCounts, nodeCounts, (count, next) => {
       const before = claim(PARTITIONS, nodesOnOneHost(count));
       const nodes = nodesOnOneHost(count + next).slice(Math.floor(count / 2));

@@ -14,8 +14,8 @@ function countDistinct(nodes: readonly RingNode[], kind: 'id' | 'host' | 'zone')
   return new Set(nodes.map((node) => node[kind])).size;
 }
 
-test('tokens per unit of weight differ by at most one, and no token move improves the balance', (t) => {
-  fc.assert(
+test('tokens per unit of weight differ by at most one, and no token move improves the balance', async (t) => {
+  await fc.assert(
     fc.property(sequences, ({ founders, changes }) => {
       for (const { nodes, owners } of play(PARTITIONS, founders, changes)) {
         const tokens = tokensOf(owners, nodes);
@@ -40,8 +40,8 @@ test('tokens per unit of weight differ by at most one, and no token move improve
   t.pass();
 });
 
-test('the first N nodes span as many hosts and zones as possible, for N from 1 to 5', (t) => {
-  fc.assert(
+test('the first N nodes span as many hosts and zones as possible, for N from 1 to 5', async (t) => {
+  await fc.assert(
     fc.property(sequences, ({ founders, changes }) => {
       let last: { nodes: readonly RingNode[]; owners: Parameters<typeof primariesOf>[0] } | undefined;
       for (const step of play(PARTITIONS, founders, changes)) last = step;
@@ -60,8 +60,8 @@ test('the first N nodes span as many hosts and zones as possible, for N from 1 t
   );
 });
 
-test('a membership change moves at most 1.1 times the minimum number of tokens for weighted balance', (t) => {
-  fc.assert(
+test('a membership change moves at most 1.1 times the minimum number of tokens for weighted balance', async (t) => {
+  await fc.assert(
     fc.property(sequences, ({ founders, changes }) => {
       for (const { nodes, owners, before } of play(PARTITIONS, founders, changes)) {
         if (before === undefined) continue;
@@ -74,8 +74,8 @@ test('a membership change moves at most 1.1 times the minimum number of tokens f
   );
 });
 
-test('all nodes compute the same ring, regardless of member order', (t) => {
-  fc.assert(
+test('all nodes compute the same ring, regardless of member order', async (t) => {
+  await fc.assert(
     fc.property(sequences, ({ founders, changes }) => {
       const reversed = [...play(PARTITIONS, founders, changes, (nodes) => [...nodes].reverse())];
       for (const [at, { owners }] of [...play(PARTITIONS, founders, changes)].entries()) {
@@ -86,8 +86,8 @@ test('all nodes compute the same ring, regardless of member order', (t) => {
   );
 });
 
-test('a replacement with the same weight, host and zone inherits the tokens after any history', (t) => {
-  fc.assert(
+test('a replacement with the same weight, host and zone inherits the tokens after any history', async (t) => {
+  await fc.assert(
     fc.property(sequences, ({ founders, changes }) => {
       const alike = changes.map((change) =>
         change.kind === 'replace' ? { kind: 'leave' as const, which: change.which } : change,

@@ -53,7 +53,7 @@ function fairShares(nodes: readonly RingNode[], replicas: number): number[] {
   return shares();
 }
 
-test('each leader has one replica set, if the nodes are equal and their zones or hosts are too', (t) => {
+test('each leader has one replica set, if the nodes are equal and their zones or hosts are too', async (t) => {
   const layouts = fc.record({
     domains: fc.integer({ min: 1, max: 6 }),
     size: fc.integer({ min: 1, max: 8 }),
@@ -65,10 +65,10 @@ test('each leader has one replica set, if the nodes are equal and their zones or
     );
     return setsPerLeader(ringOf(nodes)) === 1;
   });
-  t.notThrows(() => fc.assert(holds, RUNS));
+  await t.notThrowsAsync(fc.assert(holds, RUNS));
 });
 
-test('every list starts with the owner, has each node once, and spans all zones and hosts that it can', (t) => {
+test('every list starts with the owner, has each node once, and spans all zones and hosts that it can', async (t) => {
   const holds = fc.property(anyNodes(false), anyN, (nodes, n) => {
     const [ring, lazy] = [ringOf(nodes), ringOf(nodes.toReversed())];
     const byId = new Map(nodes.map((node) => [node.id, node]));
@@ -84,10 +84,10 @@ test('every list starts with the owner, has each node once, and spans all zones 
       );
     });
   });
-  t.notThrows(() => fc.assert(holds, RUNS));
+  await t.notThrowsAsync(fc.assert(holds, RUNS));
 });
 
-test('if hosts span zones, the primaries are in as many of both as under scattered placement', (t) => {
+test('if hosts span zones, the primaries are in as many of both as under scattered placement', async (t) => {
   const holds = fc.property(anyNodes(true), anyN, (nodes, n) => {
     const ring = ringOf(nodes);
     const byId = new Map(nodes.map((node) => [node.id, node]));
@@ -96,10 +96,10 @@ test('if hosts span zones, the primaries are in as many of both as under scatter
     const scattered = new Ring(ring.owners, nodes);
     return (['zone', 'host'] as const).every((domain) => `${count(ring, domain)}` === `${count(scattered, domain)}`);
   });
-  t.notThrows(() => fc.assert(holds, RUNS));
+  await t.notThrowsAsync(fc.assert(holds, RUNS));
 });
 
-test('stored data follows the weights, for any N', (t) => {
+test('stored data follows the weights, for any N', async (t) => {
   const weights = fc.array(fc.integer({ min: 1, max: 3 }), { minLength: 4, maxLength: 16 });
   const holds = fc.property(weights, anyN, (drawn, wanted) => {
     const nodes = drawn.map((weight, k) => nodeNamed(`node ${k}`, { weight }));
@@ -108,10 +108,10 @@ test('stored data follows the weights, for any N', (t) => {
     const held = tokensOf(primariesOf(ringOf(nodes), n).flat(), nodes);
     return held.every((count, k) => count <= 1.1 * fair[k] + n);
   });
-  t.notThrows(() => fc.assert(holds, RUNS));
+  await t.notThrowsAsync(fc.assert(holds, RUNS));
 });
 
-test('the nodes of each of three unequal zones share its data evenly, with few replica sets', (t) => {
+test('the nodes of each of three unequal zones share its data evenly, with few replica sets', async (t) => {
   const size = fc.integer({ min: 1, max: 6 });
   const holds = fc.property(size, size, size, (a, b, c) => {
     const nodes = inZones('a'.repeat(a) + 'b'.repeat(b) + 'c'.repeat(c));
@@ -120,7 +120,7 @@ test('the nodes of each of three unequal zones share its data evenly, with few r
     const fairOf = ({ zone }: RingNode): number => PARTITIONS / nodes.filter((node) => node.zone === zone).length;
     return setsPerLeader(ring) <= 3 && nodes.every((node, k) => held[k] <= 1.05 * fairOf(node) + 3);
   });
-  t.notThrows(() => fc.assert(holds, RUNS));
+  await t.notThrowsAsync(fc.assert(holds, RUNS));
 });
 
 test('the fallbacks of a failed node are six nodes in equal parts', (t) => {

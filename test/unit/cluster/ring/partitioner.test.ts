@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { DEFAULT_PATTERNS, patternError } from '../../../../cluster/ring/key-pattern.js';
 import { Partitioner } from '../../../../cluster/ring/partitioner.js';
 import { slotOf } from '../../../../cluster/ring/slots.js';
@@ -10,7 +10,7 @@ function partitionerWith(patterns: readonly string[]): Partitioner {
   return partitioner;
 }
 
-test('a key is placed by its hash tag, or else by the longest match of a lazy regular expression', (t) => {
+test('a key is placed by its hash tag, or else by the longest match of a lazy regular expression', async (t) => {
   const textOf = (...units: string[]) => fc.string({ unit: fc.constantFrom(...units), maxLength: 8 });
   const patterns = fc.array(
     textOf('a', 'b', ':', '*').filter((text) => patternError(text) === undefined),
@@ -31,7 +31,7 @@ test('a key is placed by its hash tag, or else by the longest match of a lazy re
     t.is<number, number>(partitioner.addressOf(0, Buffer.from(key)).partition, expected);
     t.is(isUsed, isMatched);
   });
-  fc.assert(property, { numRuns: 3_000 });
+  await fc.assert(property, { numRuns: 3_000 });
 });
 
 test('the default patterns keep each queue together, and different queues apart', (t) => {

@@ -25,8 +25,8 @@ function replaceFirst(shape: NodeShape) {
   return { before, old, replacement, nodes, after: replaceNode(PARTITIONS, nodes, before, old, replacement) };
 }
 
-test('a replacement inherits the tokens of the old node, and nothing else moves', (t) => {
-  fc.assert(
+test('a replacement inherits the tokens of the old node, and nothing else moves', async (t) => {
+  await fc.assert(
     fc.property(nodeCounts, fc.nat(), (count, which) => {
       const nodes = nodesOnOneHost(count);
       const old = nodes[which % count];

@@ -8,8 +8,8 @@ import { nodeCounts, nodeNamed, nodesOnOneHost } from './claims.js';
 
 const at = (partition: number) => partition as Partition;
 
-test('a preference list has every node once and begins with the holder of the token', (t) => {
-  fc.assert(
+test('a preference list has every node once and begins with the holder of the token', async (t) => {
+  await fc.assert(
     fc.property(nodeCounts, fc.constantFrom(1, 4, 64, 256), (count, partitions) => {
       const nodes = nodesOnOneHost(count);
       const ring = new Ring(claim(partitions, nodes), nodes);
@@ -54,9 +54,9 @@ test('nodes without a token take turns as the first fallback', (t) => {
   t.is(new Set(firstFallbacks).size, 2);
 });
 
-test('firstOf returns a prefix of the preference list, whether or not the full list is cached', (t) => {
+test('firstOf returns a prefix of the preference list, whether or not the full list is cached', async (t) => {
   const shapes = fc.record({ hosts: fc.integer({ min: 1, max: 80 }), zones: fc.integer({ min: 1, max: 6 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(nodeCounts, shapes, fc.nat(), fc.integer({ min: 1, max: 6 }), (count, { hosts, zones }, seed, n) => {
       const drawn = (k: number, bound: number) => (Math.imul(k + 1, seed | 1) >>> 7) % bound;
       const nodes = Array.from({ length: count }, (_, k) =>

@@ -38,8 +38,8 @@ test('a key has the slot that Redis Cluster gives it', (t) => {
     t.is(slotOf(Buffer.from(key, 'latin1')), slot as HashSlot, JSON.stringify(key));
 });
 
-test('a key has the slot that cluster-aware clients compute', (t) => {
-  fc.assert(
+test('a key has the slot that cluster-aware clients compute', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...Buffer.from('{}a\xff', 'latin1'))), (bytes) => {
       const key = Buffer.from(bytes);
       // Redis treats a key whose first hash tag is empty as untagged, but this library looks for the next closing
@@ -50,8 +50,8 @@ test('a key has the slot that cluster-aware clients compute', (t) => {
   );
 });
 
-test('keys with the same hash tag share a slot', (t) => {
-  fc.assert(
+test('keys with the same hash tag share a slot', async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array(), fc.uint8Array({ minLength: 1 }), fc.uint8Array(), (before, tag, after) => {
       fc.pre(!before.includes(0x7b) && !tag.includes(0x7d));
       const key = Buffer.concat([before, Buffer.from('{'), tag, Buffer.from('}'), after]);

@@ -34,8 +34,8 @@ function choices([first, ...rest]: readonly RingNode[], count: number): RingNode
   return first === undefined ? [] : choose(rest, count - 1).map((chosen) => [first, ...chosen]);
 }
 
-test('the first N nodes maximize distinct zones, then distinct hosts, even if hosts span zones', (t) => {
-  fc.assert(
+test('the first N nodes maximize distinct zones, then distinct hosts, even if hosts span zones', async (t) => {
+  await fc.assert(
     fc.property(crossedNodes, (nodes) => {
       const order = orderOf(nodes);
       t.is(order[0], nodes[0]);

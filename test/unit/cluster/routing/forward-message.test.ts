@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FieldWriter, MalformedFields } from '../../../../cluster/bytes/byte-fields.js';
 import type { Failure } from '../../../../cluster/failure.js';
 import { SLOT_COUNT } from '../../../../cluster/ring/slots.js';
@@ -140,8 +140,8 @@ const anyEdits = fc.array(fc.tuple(fc.nat(), fc.nat(0xff)), { maxLength: 4 });
 const anyCut = fc.oneof(fc.constant(0), fc.nat(30));
 const anyTail = fc.oneof(fc.constant(Buffer.of()), anyValue);
 
-test('a forwarded request round-trips', (t) => {
-  fc.assert(
+test('a forwarded request round-trips', async (t) => {
+  await fc.assert(
     fc.property(
       anyRequest,
       (request) => void t.deepEqual(decodeRequest(encodeRequest(request, PARTITIONS), PARTITIONS), request),
@@ -149,8 +149,8 @@ test('a forwarded request round-trips', (t) => {
   );
 });
 
-test('a forwarded reply round-trips', (t) => {
-  fc.assert(
+test('a forwarded reply round-trips', async (t) => {
+  await fc.assert(
     fc.property(anyReply, fc.constantFrom({}, { isWritten: true }, { awaitsOrigin: true }), (reply, effect) => {
       const sent = reply.applied ? { ...reply, ...effect } : reply;
       t.deepEqual(decodeReply(encodeReply(sent)), sent);
@@ -160,8 +160,8 @@ test('a forwarded reply round-trips', (t) => {
 
 const withNote = (object: VersionedObject): Buffer => Buffer.concat([encodeObject(object), Buffer.alloc(8, 7)]);
 
-test('bytes after an object, such as a record trailer, are not sent', (t) => {
-  fc.assert(
+test('bytes after an object, such as a record trailer, are not sent', async (t) => {
+  await fc.assert(
     fc.property(anyWellFormed, (object) => {
       const reply = { failure: undefined, applied: true, content: undefined, object: withNote(object) };
       t.deepEqual(decodeReply(encodeReply(reply)).object, encodeObject(object));
@@ -183,8 +183,8 @@ test('a decoded request does not alias the receive buffer', (t) => {
   t.deepEqual(decoded, request);
 });
 
-test('a truncated request is malformed', (t) => {
-  fc.assert(
+test('a truncated request is malformed', async (t) => {
+  await fc.assert(
     fc.property(anyRequest, fc.nat(), (request, at) => {
       const bytes = encodeRequest(request, PARTITIONS);
       t.throws(() => decodeRequest(bytes.subarray(0, at % bytes.length), PARTITIONS), { instanceOf: MalformedFields });
@@ -192,8 +192,8 @@ test('a truncated request is malformed', (t) => {
   );
 });
 
-test('a truncated reply is malformed', (t) => {
-  fc.assert(
+test('a truncated reply is malformed', async (t) => {
+  await fc.assert(
     fc.property(anyReply, fc.nat(), (reply, at) => {
       const bytes = encodeReply(reply);
       t.throws(() => decodeReply(bytes.subarray(0, at % bytes.length)), { instanceOf: MalformedFields });
@@ -201,8 +201,8 @@ test('a truncated reply is malformed', (t) => {
   );
 });
 
-test('a corrupt request is malformed or decodes to a valid request', (t) => {
-  fc.assert(
+test('a corrupt request is malformed or decodes to a valid request', async (t) => {
+  await fc.assert(
     fc.property(anyRequest, anyEdits, anyCut, anyTail, (request, edits, cut, tail) => {
       const bytes = mutated(encodeRequest(request, PARTITIONS), edits, cut, tail);
       try {
@@ -217,8 +217,8 @@ test('a corrupt request is malformed or decodes to a valid request', (t) => {
   );
 });
 
-test('a corrupt reply is malformed or decodes to a valid reply', (t) => {
-  fc.assert(
+test('a corrupt reply is malformed or decodes to a valid reply', async (t) => {
+  await fc.assert(
     fc.property(anyReply, anyEdits, anyCut, anyTail, (reply, edits, cut, tail) => {
       const bytes = mutated(encodeReply(reply), edits, cut, tail);
       try {
@@ -233,8 +233,8 @@ test('a corrupt reply is malformed or decodes to a valid reply', (t) => {
   );
 });
 
-test('decoding random bytes throws only MalformedFields', (t) => {
-  fc.assert(
+test('decoding random bytes throws only MalformedFields', async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       for (const decode of [decodeRequest, (body: Buffer) => decodeReply(body)]) {
         try {

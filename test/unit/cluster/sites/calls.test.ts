@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decode, encode } from '../../../../cluster/bytes/codecs.js';
 import { Partitioner } from '../../../../cluster/ring/partitioner.js';
 import { siteCalls } from '../../../../cluster/sites/calls.js';
@@ -30,7 +30,7 @@ test('a malformed call gets an error response and never reaches its handler', as
     { message: 'impossible timestamp' },
   );
   await fc.assert(
-    fc.asyncProperty(fc.nat(), async (length) => {
+    fc.property(fc.nat(), async (length) => {
       await t.throwsAsync(
         // The call's code alone is a valid call without rows.
         merge(1, (bytes) => bytes.subarray(0, length % bytes.length === 1 ? 0 : length % bytes.length)),

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decode } from '../../../../cluster/bytes/codecs.js';
 import { keyHash } from '../../../../cluster/repair/anti-entropy/merkle-tree.js';
 import { Partitioner } from '../../../../cluster/ring/partitioner.js';
@@ -9,9 +9,9 @@ import { encodeReplacing } from '../../../../cluster/versioning/encoded.js';
 
 const writes = fc.array(fc.record({ db: fc.nat(1), key: fc.constantFrom('', 'a', 'b', 'ab'), value: fc.string() }));
 
-test('recent rows keep the last write of each key, and only that unless hashes collide', (t) => {
+test('recent rows keep the last write of each key, and only that unless hashes collide', async (t) => {
   const recent = new RecentRows();
-  fc.assert(
+  await fc.assert(
     fc.property(writes, fc.boolean(), (all, collides) => {
       const expected = new Map<string, Buffer>();
       for (const { db, key, value } of all) {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decode, encode } from '../../../../cluster/bytes/codecs.js';
 import { joinSiteStates, linksOf, SITE_STATE, UNLINKED } from '../../../../cluster/sites/site-state.js';
 import type { SiteId } from '../../../../cluster/versioning/actor.js';
@@ -32,8 +32,8 @@ const state = fc
   })
   .map((each) => decode(SITE_STATE, encode(SITE_STATE, joinSiteStates(each, each))));
 
-test('site states merge to the same result in any order, and a repeated merge changes nothing', (t) => {
-  fc.assert(
+test('site states merge to the same result in any order, and a repeated merge changes nothing', async (t) => {
+  await fc.assert(
     fc.property(state, state, state, (a, b, c) => {
       const all = joinSiteStates(joinSiteStates(a, b), c);
       t.deepEqual(joinSiteStates(joinSiteStates(c, b), a), all);
@@ -42,8 +42,8 @@ test('site states merge to the same result in any order, and a repeated merge ch
   );
 });
 
-test('no merge undoes the removal of a site', (t) => {
-  fc.assert(
+test('no merge undoes the removal of a site', async (t) => {
+  await fc.assert(
     fc.property(state, state, (a, b) => {
       const links = linksOf(joinSiteStates(a, { ...b, since: a.since }));
       t.false([...a.table].some(([site, { isRemoved }]) => isRemoved && links.has(site)));

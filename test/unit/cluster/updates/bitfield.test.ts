@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   applyBitfield,
   type BitField,
@@ -30,8 +30,8 @@ function digitsOf(value: Buffer): string {
   return [...value].map((byte) => byte.toString(2).padStart(8, '0')).join('');
 }
 
-test('a bit field reads the bits at its offset, and zeros past the end', (t) => {
-  fc.assert(
+test('a bit field reads the bits at its offset, and zeros past the end', async (t) => {
+  await fc.assert(
     fc.property(values, fields, (value, field) => {
       const digits = digitsOf(value)
         .padEnd(400, '0')
@@ -42,8 +42,8 @@ test('a bit field reads the bits at its offset, and zeros past the end', (t) => 
   );
 });
 
-test('a bit field reads back what was set, and neighbouring bits are unchanged', (t) => {
-  fc.assert(
+test('a bit field reads back what was set, and neighbouring bits are unchanged', async (t) => {
+  await fc.assert(
     fc.property(values, fields, int64, (value, field, given) => {
       const set = step('set', { ...field, value: given });
       const { written, response } = applyBitfield(value, [set, step('get', field)]);
@@ -58,8 +58,8 @@ test('a bit field reads back what was set, and neighbouring bits are unchanged',
   );
 });
 
-test('an overflowing bit field increment wraps, saturates or fails', (t) => {
-  fc.assert(
+test('an overflowing bit field increment wraps, saturates or fails', async (t) => {
+  await fc.assert(
     fc.property(values, fields, int64, (value, field, increment) => {
       const before = readField(value, field);
       const max = 2n ** BigInt(field.signed ? field.bits - 1 : field.bits) - 1n;

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { boundedIncrement } from '../../../../cluster/updates/bounded-increment.js';
 import { appendUpdate } from '../../../../cluster/updates/string-operations.js';
 import { applyUpdate, type Update } from '../../../../cluster/updates/update.js';
@@ -110,14 +110,14 @@ const anyStep = fc.record({
   by: fc.integer({ min: -5, max: 9 }),
 });
 
-test('a string with one sibling folds to the result of the general merge', (t) => {
+test('a string with one sibling folds to the result of the general merge', async (t) => {
   const step = fc.record({
     kind: fc.constantFrom('incr', 'incr', 'merge', 'merge', 'set', 'del', 'expire', 'expire', 'wait'),
     replica: fc.nat(1),
     ms: fc.constantFrom(0, 10, 100, 1_000),
     absentOrigin: fc.constantFrom(undefined, NEVER_WRITTEN),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 10, maxLength: 60, size: 'max' }), (steps) => {
       const replicas = new Replicas();
       for (const { kind, replica, ms, absentOrigin } of steps) {
@@ -137,8 +137,8 @@ test('a string with one sibling folds to the result of the general merge', (t) =
   t.pass();
 });
 
-test('concurrent increments on several replicas add up in any merge order', (t) => {
-  fc.assert(
+test('concurrent increments on several replicas add up in any merge order', async (t) => {
+  await fc.assert(
     fc.property(fc.array(anyStep, { maxLength: 40 }), fc.option(fc.integer(), { nil: undefined }), (steps, start) => {
       const replicas = new Replicas();
       if (start !== undefined) {

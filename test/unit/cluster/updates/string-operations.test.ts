@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { OperationUpdate } from '../../../../cluster/updates/operation.js';
 import { OPERATE } from '../../../../cluster/updates/operations.js';
 import {
@@ -31,8 +31,8 @@ function outcomeOf(value: Buffer | undefined, operation: OperationUpdate) {
   return { refusal, held, answer: previous?.toString('latin1'), written };
 }
 
-test('APPEND concatenates and returns the length, also for empty values', (t) => {
-  fc.assert(
+test('APPEND concatenates and returns the length, also for empty values', async (t) => {
+  await fc.assert(
     fc.property(values, fc.oneof(added, fc.constant(Buffer.alloc(0))), (value, end) => {
       const { held, answer } = outcomeOf(value, appendUpdate(end, 30));
       t.deepEqual(held, Buffer.concat([value ?? Buffer.alloc(0), end]));
@@ -48,8 +48,8 @@ test('APPEND is allowed up to the size limit and rejected beyond it', (t) => {
   t.is(append(4).refusal, 'value would be 5 bytes long; at most 4 are allowed');
 });
 
-test('SETRANGE overwrites, and pads with zeros if it starts past the end', (t) => {
-  fc.assert(
+test('SETRANGE overwrites, and pads with zeros if it starts past the end', async (t) => {
+  await fc.assert(
     fc.property(values, fc.nat({ max: 30 }), added, (value, offset, patch) => {
       const { held, answer } = outcomeOf(value, setRangeUpdate(offset, patch));
       const before = value ?? Buffer.alloc(0);
@@ -63,8 +63,8 @@ test('SETRANGE overwrites, and pads with zeros if it starts past the end', (t) =
   );
 });
 
-test('SETBIT sets one bit, returns the old bit and extends the value as needed', (t) => {
-  fc.assert(
+test('SETBIT sets one bit, returns the old bit and extends the value as needed', async (t) => {
+  await fc.assert(
     fc.property(values, fc.nat({ max: 250 }), fc.constantFrom(0, 1), (value, offset, bit) => {
       const { held = Buffer.alloc(0), answer } = outcomeOf(value, setBitUpdate(offset, bit === 1 ? 1 : 0));
       const length = Math.max(value?.length ?? 0, Math.floor(offset / 8) + 1);

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   EXPIRE_IF_GREATER,
   EXPIRE_IF_LESS,
@@ -225,8 +225,8 @@ const anyUpdate: fc.Arbitrary<Update> = fc.oneof(
   }),
 );
 
-test('any update reports applied exactly when it writes, and returns the newest live value', (t) => {
-  fc.assert(
+test('any update reports applied exactly when it writes, and returns the newest live value', async (t) => {
+  await fc.assert(
     fc.property(fc.option(fc.array(anySibling, { minLength: 1, maxLength: 4 })), anyUpdate, (held, change) => {
       const object = held === null ? null : objectOf(...held);
       const before = object === null ? undefined : Buffer.from(object);

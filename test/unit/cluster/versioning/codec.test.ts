@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readU64, writeU64 } from '../../../../cluster/bytes/words.js';
 import {
   decodeClock,
@@ -13,10 +13,10 @@ import {
 import { join } from '../../../../cluster/versioning/object.js';
 import { ACTORS, anyClock, anyCounter, anyObjects, anyWellFormed, inOrder, siblingOf } from './objects.js';
 
-const holdsFor = (property: fc.IRawProperty<unknown, false>): void => fc.assert(property, { numRuns: 400 });
+const RUNS = { numRuns: 400 };
 
-test('an object survives being encoded and decoded', (t) => {
-  holdsFor(
+test('an object survives being encoded and decoded', async (t) => {
+  await fc.assert(
     fc.property(anyWellFormed, (object) => {
       const bytes = encodeObject(object);
       t.is(objectError(bytes), undefined);
@@ -24,30 +24,32 @@ test('an object survives being encoded and decoded', (t) => {
       t.deepEqual(decoded.siblings, object.siblings);
       t.deepEqual(inOrder(decoded.clock), inOrder(object.clock));
     }),
+    RUNS,
   );
   t.pass();
 });
 
-test('the encoding does not depend on the insertion order of clock entries', (t) => {
-  holdsFor(
+test('the encoding does not depend on the insertion order of clock entries', async (t) => {
+  await fc.assert(
     fc.property(anyObjects(2), ([a, b]) => {
       if (a === undefined || b === undefined) return;
       t.deepEqual(encodeObject(join(a, b)), encodeObject(join(b, a)));
       const reversed = { clock: new Map([...a.clock].reverse()), siblings: a.siblings };
       t.deepEqual(encodeObject(reversed), encodeObject(a));
     }),
+    RUNS,
   );
   t.pass();
 });
 
-test('well-formed bytes are canonical: they re-encode unchanged', (t) => {
+test('well-formed bytes are canonical: they re-encode unchanged', async (t) => {
   const flipped = fc.tuple(anyWellFormed, fc.nat(), fc.integer({ min: 1, max: 255 })).map(([object, at, mask]) => {
     const bytes = encodeObject(object);
     const index = at % bytes.length;
     bytes[index] = bytes.readUInt8(index) ^ mask;
     return bytes;
   });
-  fc.assert(
+  await fc.assert(
     fc.property(flipped, (bytes) => {
       if (objectError(bytes) === undefined) t.deepEqual(encodeObject(decodeObject(bytes)), bytes);
     }),
@@ -56,8 +58,8 @@ test('well-formed bytes are canonical: they re-encode unchanged', (t) => {
   t.pass();
 });
 
-test('a truncated object, or one with trailing bytes, is rejected with a reason', (t) => {
-  holdsFor(
+test('a truncated object, or one with trailing bytes, is rejected with a reason', async (t) => {
+  await fc.assert(
     fc.property(anyWellFormed, (object) => {
       const bytes = encodeObject(object);
       for (let length = 0; length < bytes.length; length++) {
@@ -65,11 +67,12 @@ test('a truncated object, or one with trailing bytes, is rejected with a reason'
       }
       t.is(objectError(Buffer.concat([bytes, Buffer.alloc(1)])), 'trailing bytes after the object');
     }),
+    RUNS,
   );
   t.pass();
 });
 
-test('random bytes never throw', (t) => {
+test('random bytes never throw', async (t) => {
   const random = fc.oneof(
     fc.uint8Array({ maxLength: 120 }),
     fc.uint8Array({ minLength: 4, maxLength: 120 }).map((bytes) => {
@@ -80,7 +83,7 @@ test('random bytes never throw', (t) => {
       return bytes;
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(random, (bytes) => {
       const error = objectError(Buffer.from(bytes));
       if (error === undefined) t.deepEqual(encodeObject(decodeObject(Buffer.from(bytes))), Buffer.from(bytes));
@@ -138,30 +141,32 @@ test('an object with more clock entries or siblings than its header can count is
   t.throws(() => encodeObject({ clock, siblings: [] }).length);
 });
 
-test('64-bit numbers survive up to the greatest safe integer', (t) => {
+test('64-bit numbers survive up to the greatest safe integer', async (t) => {
   const bytes = Buffer.alloc(8);
-  holdsFor(
+  await fc.assert(
     fc.property(anyCounter, (counter) => {
       writeU64(bytes, 0, counter);
       t.is(readU64(bytes, 0), counter);
       t.is(bytes.readBigUInt64LE(), BigInt(counter));
     }),
+    RUNS,
   );
 });
 
-test('a version vector round-trips, and is rejected if truncated or extended', (t) => {
-  holdsFor(
+test('a version vector round-trips, and is rejected if truncated or extended', async (t) => {
+  await fc.assert(
     fc.property(anyClock, (clock) => {
       const bytes = encodeClock(clock);
       t.deepEqual(inOrder(decodeClock(bytes)), inOrder(clock));
       for (let length = 0; length < bytes.length; length++) t.is(decodeClock(bytes.subarray(0, length)), undefined);
       t.is(decodeClock(Buffer.concat([bytes, Buffer.alloc(1)])), undefined);
     }),
+    RUNS,
   );
 });
 
-test('decoding random bytes as a version vector never throws', (t) => {
-  fc.assert(
+test('decoding random bytes as a version vector never throws', async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       const clock = decodeClock(Buffer.from(bytes));
       if (clock !== undefined) t.true(clock.size <= 3);

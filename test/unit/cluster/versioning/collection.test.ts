@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import {
   type Collection,
@@ -91,8 +91,8 @@ const anyCollection: fc.Arbitrary<Collection> = anyClock
     }),
   );
 
-test('a collection survives being encoded and decoded', (t) => {
-  fc.assert(
+test('a collection survives being encoded and decoded', async (t) => {
+  await fc.assert(
     fc.property(anyCollection, (collection) => {
       const bytes = encodeCollection(collection);
       t.is(collectionError(bytes), undefined);
@@ -104,8 +104,8 @@ test('a collection survives being encoded and decoded', (t) => {
   );
 });
 
-test('a truncated collection, or one with trailing bytes, is rejected', (t) => {
-  fc.assert(
+test('a truncated collection, or one with trailing bytes, is rejected', async (t) => {
+  await fc.assert(
     fc.property(anyCollection, fc.nat(), (collection, at) => {
       const bytes = encodeCollection(collection);
       t.not(collectionError(bytes.subarray(0, at % bytes.length)), undefined);
@@ -114,8 +114,10 @@ test('a truncated collection, or one with trailing bytes, is rejected', (t) => {
   );
 });
 
-test('the clock of a collection deletion round-trips', (t) => {
-  fc.assert(fc.property(anyClock, (clock) => t.deepEqual(inOrder(decodeSeen(encodeSeen(clock))), inOrder(clock))));
+test('the clock of a collection deletion round-trips', async (t) => {
+  await fc.assert(
+    fc.property(anyClock, (clock) => t.deepEqual(inOrder(decodeSeen(encodeSeen(clock))), inOrder(clock))),
+  );
   t.is(decodeSeen(Buffer.alloc(0)).size, 0);
 });
 
@@ -186,14 +188,14 @@ test('setting a field discards concurrent increments of its old value', (t) => {
   t.deepEqual(a.values, { n: '50', other: '1' });
 });
 
-test('collection replicas converge in any merge order', (t) => {
+test('collection replicas converge in any merge order', async (t) => {
   const step = fc.record({
     who: fc.nat(2),
     what: fc.constantFrom('set', 'add', 'delete', 'merge'),
     name: fc.constantFrom('x', 'y'),
     by: fc.integer({ min: 1, max: 3 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
       const replicas = [new Replica(A), new Replica(B), new Replica(C)];
       for (const { who, what, name, by } of steps) {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Decimal, decimalText, parseDecimal, parseInteger } from '../../../../cluster/types/decimal.js';
 import {
   type Counter,
@@ -38,8 +38,8 @@ const anyOfEpoch = anyCounter.map((counter) => ({
 }));
 const textOf = (counter: Counter): string => decimalText(counterValue(counter));
 
-test('a counter round-trips, and its encoding starts with its decimal text', (t) => {
-  fc.assert(
+test('a counter round-trips, and its encoding starts with its decimal text', async (t) => {
+  await fc.assert(
     fc.property(anyCounter, (counter) => {
       const bytes = encodeCounter(counter);
       t.is(counterError(bytes), undefined);
@@ -49,8 +49,8 @@ test('a counter round-trips, and its encoding starts with its decimal text', (t)
   );
 });
 
-test('a truncated or corrupt counter is rejected, or is another canonical counter', (t) => {
-  fc.assert(
+test('a truncated or corrupt counter is rejected, or is another canonical counter', async (t) => {
+  await fc.assert(
     fc.property(anyCounter, fc.nat(), fc.integer({ min: 1, max: 255 }), (counter, where, change) => {
       const bytes = encodeCounter(counter);
       for (let length = 0; length < bytes.length; length++) {
@@ -64,14 +64,14 @@ test('a truncated or corrupt counter is rejected, or is another canonical counte
   );
 });
 
-test('validating random bytes as a counter never throws', (t) => {
-  fc.assert(
+test('validating random bytes as a counter never throws', async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => t.notThrows(() => counterError(Buffer.from(bytes)))),
   );
 });
 
-test('counter merge is commutative, associative and idempotent', (t) => {
-  fc.assert(
+test('counter merge is commutative, associative and idempotent', async (t) => {
+  await fc.assert(
     fc.property(anyOfEpoch, anyOfEpoch, anyOfEpoch, (a, b, c) => {
       const bytes = (counter: Counter): Buffer => encodeCounter(counter);
       t.deepEqual(bytes(mergeCounters(a, b)), bytes(mergeCounters(b, a)));
@@ -81,8 +81,8 @@ test('counter merge is commutative, associative and idempotent', (t) => {
   );
 });
 
-test('an increment changes the counter value by exactly its amount', (t) => {
-  fc.assert(
+test('an increment changes the counter value by exactly its amount', async (t) => {
+  await fc.assert(
     fc.property(anyOfEpoch, anyDecimal, fc.constantFrom(...ACTORS), (counter, by, actor) => {
       const before = parseDecimal(Buffer.from(textOf(counter)));
       const after = parseDecimal(Buffer.from(textOf(increment(counter, actor, by))));
@@ -93,8 +93,8 @@ test('an increment changes the counter value by exactly its amount', (t) => {
   );
 });
 
-test('a decimal survives being printed and read', (t) => {
-  fc.assert(
+test('a decimal survives being printed and read', async (t) => {
+  await fc.assert(
     fc.property(anyDecimal, (decimal) => {
       const text = decimalText(decimal);
       t.notRegex(text, /[eE]|\.0*$/);

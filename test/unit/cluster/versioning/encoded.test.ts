@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { actorBytes } from '../../../../cluster/versioning/actor.js';
 import { decodeObject, encodeObject, objectError } from '../../../../cluster/versioning/codec.js';
 import {
@@ -23,7 +23,7 @@ import { ACTORS, anyObjects, anyWellFormed, anyWritten, reachableObject, reachab
 const TAIL = Buffer.from('tail bytes');
 const anyObject = fc.oneof(reachableObject, anyWellFormed);
 const anyTail = fc.constantFrom(Buffer.alloc(0), TAIL, Buffer.alloc(8, 0xff));
-const holdsFor = (property: fc.IRawProperty<unknown, false>): void => fc.assert(property, { numRuns: 500 });
+const RUNS = { numRuns: 500 };
 
 function withTail(object: VersionedObject, tail: Buffer): Buffer {
   return Buffer.concat([encodeObject(object), tail]);
@@ -33,8 +33,8 @@ function exact(bytes: Buffer): Buffer {
   return bytes.subarray(0, objectLength(bytes));
 }
 
-test('joinBytes matches the decoded merge and ignores trailing bytes', (t) => {
-  fc.assert(
+test('joinBytes matches the decoded merge and ignores trailing bytes', async (t) => {
+  await fc.assert(
     fc.property(anyObjects(2), anyTail, anyTail, ([a, b], tailA, tailB) => {
       if (a === undefined || b === undefined) return;
       const joined = exact(joinBytes(withTail(a, tailA), withTail(b, tailB)));
@@ -46,8 +46,8 @@ test('joinBytes matches the decoded merge and ignores trailing bytes', (t) => {
   t.pass();
 });
 
-test('joinBytes returns an input buffer that already equals the result, preferring the local one', (t) => {
-  holdsFor(
+test('joinBytes returns an input buffer that already equals the result, preferring the local one', async (t) => {
+  await fc.assert(
     fc.property(anyObjects(2), anyTail, ([a, b], tail) => {
       if (a === undefined || b === undefined) return;
       const local = withTail(a, tail);
@@ -58,13 +58,14 @@ test('joinBytes returns an input buffer that already equals the result, preferri
       else if (expected.equals(incoming)) t.is(joined, incoming);
       else t.true(joined !== local && joined !== incoming);
     }),
+    RUNS,
   );
   t.pass();
 });
 
-test('encodeReplacing matches a put that supersedes all siblings', (t) => {
+test('encodeReplacing matches a put that supersedes all siblings', async (t) => {
   const current = fc.option(anyObject, { nil: undefined });
-  holdsFor(
+  await fc.assert(
     fc.property(current, anyTail, fc.constantFrom(...ACTORS), anyWritten, (object, tail, actor, written) => {
       const highest = Math.max(0, ...(object?.clock.values() ?? []));
       if (highest === Number.MAX_SAFE_INTEGER) return;
@@ -74,12 +75,13 @@ test('encodeReplacing matches a put that supersedes all siblings', (t) => {
       const model = encodeObject(put(object, undefined, { dot: { actor, counter }, ...written }));
       t.deepEqual(bytes, model);
     }),
+    RUNS,
   );
   t.pass();
 });
 
-test('the accessors on encoded bytes agree with the decoded object', (t) => {
-  holdsFor(
+test('the accessors on encoded bytes agree with the decoded object', async (t) => {
+  await fc.assert(
     fc.property(anyObject, anyTail, (object, tail) => {
       const bytes = withTail(object, tail);
       t.is(objectLength(bytes), bytes.length - tail.length);
@@ -90,12 +92,13 @@ test('the accessors on encoded bytes agree with the decoded object', (t) => {
       if (object.siblings.length > 0)
         t.deepEqual(siblingValue(bytes, siblingsOffset(bytes)), readValue(object.siblings[0]));
     }),
+    RUNS,
   );
   t.pass();
 });
 
-test('the newest live sibling is the first that is neither deleted nor expired', (t) => {
-  holdsFor(
+test('the newest live sibling is the first that is neither deleted nor expired', async (t) => {
+  await fc.assert(
     fc.property(anyObject, fc.integer({ min: 0, max: 12 }), anyTail, (object, nowMs, tail) => {
       const bytes = withTail(object, tail);
       const at = newestLiveSibling(bytes, nowMs);
@@ -103,23 +106,25 @@ test('the newest live sibling is the first that is neither deleted nor expired',
       if (expected === undefined) return t.is(at, -1);
       return t.deepEqual(siblingValue(bytes, at), readValue(expected));
     }),
+    RUNS,
   );
   t.pass();
 });
 
-test('sameObject compares canonical bytes and ignores trailing bytes', (t) => {
-  holdsFor(
+test('sameObject compares canonical bytes and ignores trailing bytes', async (t) => {
+  await fc.assert(
     fc.property(anyObjects(2), anyTail, anyTail, ([a, b], tailA, tailB) => {
       if (a === undefined || b === undefined) return;
       t.true(sameObject(withTail(a, tailA), withTail(a, tailB)));
       t.is(sameObject(withTail(a, tailA), withTail(b, tailB)), encodeObject(a).equals(encodeObject(b)));
     }),
+    RUNS,
   );
   t.pass();
 });
 
-test('a fingerprint is the same for the same version and differs between the versions of a run', (t) => {
-  holdsFor(
+test('a fingerprint is the same for the same version and differs between the versions of a run', async (t) => {
+  await fc.assert(
     fc.property(reachableStates, anyTail, (states, tail) => {
       const versions = new Map<number, Buffer>();
       for (const { object } of states) {
@@ -132,6 +137,7 @@ test('a fingerprint is the same for the same version and differs between the ver
         t.is(versionFingerprint(encodeObject(decodeObject(bytes))), versionFingerprint(bytes));
       }
     }),
+    RUNS,
   );
   t.pass();
 });

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type ActorId, makeActor } from '../../../../cluster/versioning/actor.js';
 import { decodeObject, encodeObject, objectError } from '../../../../cluster/versioning/codec.js';
 import { joinBytes, objectLength, versionFingerprint } from '../../../../cluster/versioning/encoded.js';
@@ -20,8 +20,8 @@ function objectOf(...siblings: readonly Omit<Sibling, 'tombstone'>[]): Buffer {
   });
 }
 
-test('withoutExpired drops expired values but keeps dots, clock, expiry and fingerprint', (t) => {
-  fc.assert(
+test('withoutExpired drops expired values but keeps dots, clock, expiry and fingerprint', async (t) => {
+  await fc.assert(
     fc.property(reachableObject, fc.constantFrom(Buffer.alloc(0), Buffer.from('tail')), (object, tail) => {
       const before = Buffer.concat([encodeObject(object), tail]);
       const after = withoutExpired(before, NOW_MS);
@@ -40,8 +40,8 @@ test('withoutExpired drops expired values but keeps dots, clock, expiry and fing
   );
 });
 
-test('dropping expired values commutes with merging', (t) => {
-  fc.assert(
+test('dropping expired values commutes with merging', async (t) => {
+  await fc.assert(
     fc.property(anyObjects(2), ([a, b]) => {
       if (a === undefined || b === undefined) return;
       const late = 1_000;

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeObject, encodeObject, objectError } from '../../../../cluster/versioning/codec.js';
 import { joinBytes, objectLength } from '../../../../cluster/versioning/encoded.js';
 import { isFlushed, survivorsOf } from '../../../../cluster/versioning/flushed.js';
@@ -27,8 +27,8 @@ function joined(a: Buffer | undefined, b: Buffer | undefined): Buffer | undefine
 /** Watermarks that fall between an object's counters or exactly on one. */
 const anyUpTo = fc.oneof(anyCounter, fc.integer({ min: 1, max: 80 }));
 
-test('a flush keeps the siblings above its watermark, the clock and the trailer', (t) => {
-  fc.assert(
+test('a flush keeps the siblings above its watermark, the clock and the trailer', async (t) => {
+  await fc.assert(
     fc.property(anyWellFormed, anyUpTo, (object, upTo) => {
       if (object.siblings.length === 0) return;
       const bytes = Buffer.concat([encodeObject(object), TRAILER]);
@@ -44,8 +44,8 @@ test('a flush keeps the siblings above its watermark, the clock and the trailer'
   t.pass();
 });
 
-test('flushing commutes with merging', (t) => {
-  fc.assert(
+test('flushing commutes with merging', async (t) => {
+  await fc.assert(
     fc.property(reachableStates, fc.nat(), fc.nat(), fc.nat(), (states, one, other, at) => {
       const objects = states.flatMap(({ object }) => (object === undefined ? [] : [object]));
       const a = objects[one % Math.max(1, objects.length)];
@@ -66,8 +66,8 @@ test('flushing commutes with merging', (t) => {
   t.pass();
 });
 
-test('the newest sibling of every reachable object has the highest counter in its clock', (t) => {
-  fc.assert(
+test('the newest sibling of every reachable object has the highest counter in its clock', async (t) => {
+  await fc.assert(
     fc.property(reachableStates, (states) => {
       for (const { object } of states) {
         if (object !== undefined) t.is(object.siblings[0]?.dot.counter, Math.max(...object.clock.values()));

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { COUNTER_MAX, COUNTERS_PER_MS, HybridClock } from '../../../../cluster/versioning/hybrid-clock.js';
 
 const HOUR_MS = 3_600_000;
@@ -31,8 +31,8 @@ const step = fc.oneof(
   fc.record({ kind: fc.constant('observe' as const), amount: fc.integer({ min: -5_000, max: YEAR_MS }) }),
 );
 
-test('counters strictly increase and exceed all observed ones, regardless of the wall clock', (t) => {
-  fc.assert(
+test('counters strictly increase and exceed all observed ones, regardless of the wall clock', async (t) => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), fc.integer({ min: 0, max: 2_000_000_000 }), (steps, floor) => {
       const host = machine();
       const clock = new HybridClock(host, { floor });
@@ -108,9 +108,9 @@ test('the skew to a peer with a slower clock does not count as elapsed time', (t
   t.is(Math.round(clock.ageMs(theirs)), 0);
 });
 
-test('merging clock leaps is order-independent, idempotent and bounded', (t) => {
+test('merging clock leaps is order-independent, idempotent and bounded', async (t) => {
   const leap = fc.tuple(fc.nat(1_000), fc.nat(100)).map(([from, length]) => ({ from, to: from + length }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(leap, { maxLength: 12 }), (leaps) => {
       const [one, other] = [0, 1].map(() => new HybridClock(machine(), { floor: 0 }));
       one?.follow(one.nowUs(), leaps);

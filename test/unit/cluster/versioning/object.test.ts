@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   contextAfterPut,
   covers,
@@ -26,47 +26,50 @@ import {
   siblingOf,
 } from './objects.js';
 
-const holdsFor = (property: fc.IRawProperty<unknown, false>): void => fc.assert(property, { numRuns: 400 });
+const RUNS = { numRuns: 400 };
 
 /** Comparable form: clocks in actor order. */
 function plain({ clock, siblings }: VersionedObject) {
   return { clock: inOrder(clock), siblings };
 }
 
-test('object merge is commutative', (t) => {
-  holdsFor(
+test('object merge is commutative', async (t) => {
+  await fc.assert(
     fc.property(anyObjects(2), ([a, b]) => {
       if (a === undefined || b === undefined) return;
       t.deepEqual(plain(join(a, b)), plain(join(b, a)));
     }),
+    RUNS,
   );
   t.pass();
 });
 
-test('object merge is associative', (t) => {
-  holdsFor(
+test('object merge is associative', async (t) => {
+  await fc.assert(
     fc.property(anyObjects(3), ([a, b, c]) => {
       if (a === undefined || b === undefined || c === undefined) return;
       t.deepEqual(plain(join(join(a, b), c)), plain(join(a, join(b, c))));
     }),
+    RUNS,
   );
   t.pass();
 });
 
-test('object merge is idempotent', (t) => {
-  holdsFor(
+test('object merge is idempotent', async (t) => {
+  await fc.assert(
     fc.property(anyObjects(2), ([a, b]) => {
       if (a === undefined || b === undefined) return;
       t.deepEqual(plain(join(a, a)), plain(a));
       const joined = join(a, b);
       t.deepEqual(plain(join(joined, b)), plain(joined));
     }),
+    RUNS,
   );
   t.pass();
 });
 
-test('merged siblings are unique, sorted newest first and covered by the clock', (t) => {
-  holdsFor(
+test('merged siblings are unique, sorted newest first and covered by the clock', async (t) => {
+  await fc.assert(
     fc.property(anyObjects(2), ([a, b]) => {
       if (a === undefined || b === undefined) return;
       const joined = join(a, b);
@@ -76,12 +79,13 @@ test('merged siblings are unique, sorted newest first and covered by the clock',
         if (previous !== undefined) t.true(newerDotFirst(previous.dot, sibling.dot) < 0);
       }
     }),
+    RUNS,
   );
   t.pass();
 });
 
-test('the version vector of every reachable object matches its explicit causal history', (t) => {
-  holdsFor(
+test('the version vector of every reachable object matches its explicit causal history', async (t) => {
+  await fc.assert(
     fc.property(reachableStates, (states) => {
       const all = states.reduce(mergeHistories);
       for (const { object, seen, held } of [...states, all]) {
@@ -91,12 +95,13 @@ test('the version vector of every reachable object matches its explicit causal h
         }
       }
     }),
+    RUNS,
   );
   t.pass();
 });
 
-test('a put replaces the siblings that its context covers and keeps the rest', (t) => {
-  holdsFor(
+test('a put replaces the siblings that its context covers and keeps the rest', async (t) => {
+  await fc.assert(
     fc.property(
       fc.option(anyWellFormed, { nil: undefined }),
       anyClock,
@@ -112,22 +117,24 @@ test('a put replaces the siblings that its context covers and keeps the rest', (
         t.true(clockCoversSiblings(after));
       },
     ),
+    RUNS,
   );
   t.pass();
 });
 
-test('a put without a context replaces all that the replica holds', (t) => {
-  holdsFor(
+test('a put without a context replaces all that the replica holds', async (t) => {
+  await fc.assert(
     fc.property(reachableObject, fc.constantFrom(...ACTORS), (current, actor) => {
       const written = siblingOf({ actor, counter: Math.max(0, ...current.clock.values()) + 1 });
       t.deepEqual(put(current, undefined, written).siblings, [written]);
     }),
+    RUNS,
   );
   t.pass();
 });
 
-test('the context returned by a put never covers values that the client has not read', (t) => {
-  holdsFor(
+test('the context returned by a put never covers values that the client has not read', async (t) => {
+  await fc.assert(
     fc.property(
       fc.option(anyWellFormed, { nil: undefined }),
       anyClock,
@@ -142,6 +149,7 @@ test('the context returned by a put never covers values that the client has not 
         for (const sibling of unread) t.true(second.siblings.includes(sibling));
       },
     ),
+    RUNS,
   );
   t.pass();
 });
@@ -166,29 +174,31 @@ test('the context returned by a put covers that put, unless another sibling has 
   t.is(contextAfterPut(context, ofSameActor), context);
 });
 
-test('a put with an empty context overwrites nothing', (t) => {
-  holdsFor(
+test('a put with an empty context overwrites nothing', async (t) => {
+  await fc.assert(
     fc.property(reachableObject, fc.constantFrom(...ACTORS), (current, actor) => {
       const written = siblingOf({ actor, counter: Math.max(0, ...current.clock.values()) + 1 });
       t.deepEqual(put(current, new Map(), written).siblings, [written, ...current.siblings]);
     }),
+    RUNS,
   );
   t.pass();
 });
 
-test('an object that a put superseded stays superseded after a merge', (t) => {
-  holdsFor(
+test('an object that a put superseded stays superseded after a merge', async (t) => {
+  await fc.assert(
     fc.property(reachableObject, fc.constantFrom(...ACTORS), (current, actor) => {
       const written = siblingOf({ actor, counter: Math.max(0, ...current.clock.values()) + 1 });
       const after = put(current, undefined, written);
       t.deepEqual(plain(join(after, current)), plain(after));
     }),
+    RUNS,
   );
   t.pass();
 });
 
-test('truncation keeps siblings and their entries, drops former members first and then the oldest', (t) => {
-  holdsFor(
+test('truncation keeps siblings and their entries, drops former members first and then the oldest', async (t) => {
+  await fc.assert(
     fc.property(anyWellFormed, fc.nat(8), fc.subarray([...ACTORS]), (object, entriesMax, members) => {
       const isMember = (actor: string): boolean => members.some((member) => member === actor);
       const { clock, siblings } = truncateClock(object, entriesMax, isMember);
@@ -206,6 +216,7 @@ test('truncation keeps siblings and their entries, drops former members first an
         }
       }
     }),
+    RUNS,
   );
   t.pass();
 });

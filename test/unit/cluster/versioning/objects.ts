@@ -6,7 +6,7 @@
  * - *well-formed*: any object whose clock covers its siblings, even if no cluster could produce it.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type ActorId, makeActor } from '../../../../cluster/versioning/actor.js';
 import { decodeObject, encodeObject } from '../../../../cluster/versioning/codec.js';
 import { withoutExpired } from '../../../../cluster/versioning/expired.js';

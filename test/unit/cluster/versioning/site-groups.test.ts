@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { encodeObject, objectError } from '../../../../cluster/versioning/codec.js';
 import { decodeCollection, encodeCollection } from '../../../../cluster/versioning/collection.js';
@@ -92,8 +92,8 @@ const STEP = fc.record({
 });
 
 for (const kind of KINDS) {
-  test(`${kind} at three sites adds up, whichever actors write and however late or often versions arrive`, (t) => {
-    fc.assert(
+  test(`${kind} at three sites adds up, whichever actors write and however late or often versions arrive`, async (t) => {
+    await fc.assert(
       fc.property(fc.array(STEP, { minLength: 100, maxLength: 200, size: 'max' }), (steps) => {
         const sites = [new Site(kind), new Site(kind), new Site(kind)];
         const actors = sites.map(() => Array.from({ length: 40 }, newId));

@@ -1,7 +1,7 @@
 /** Compares the writes that edit bytes and skip merging with those that decode and merge everything. */
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { loggedWrite } from '../../../../cluster/collections/closing.js';
 import { runToCompletion } from '../../../../cluster/collections/key-command.js';
 import { OneRow } from '../../../../cluster/collections/one-row.js';
@@ -90,11 +90,11 @@ for (const type of ['hash', 'set', 'zset', 'list'] as const) {
   });
 }
 
-test('a change of the TTL of a plain string gives the bytes of the general merge', (t) => {
+test('a change of the TTL of a plain string gives the bytes of the general merge', async (t) => {
   const dot = fc.record({ actor: fc.constantFrom(...ACTORS), counter: fc.integer({ min: 1, max: 9 }) });
   const expiry = fc.constantFrom(0, 1_001, 5_000);
   const write = fc.record({ dot, aheadMs: fc.constantFrom(0, 3), prunable: fc.nat(20) });
-  fc.assert(
+  await fc.assert(
     fc.property(dot, fc.string(), expiry, expiry, write, (origin, text, oldMs, expiryMs, circumstances) => {
       const value = Buffer.from(text);
       const before: Sibling = { dot: origin, tombstone: false, expiryMs: oldMs, value };

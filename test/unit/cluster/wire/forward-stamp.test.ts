@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import { DeadlineTracker, decodeStamp, encodeStamp, STAMP_BYTES } from '../../../../cluster/wire/forward-stamp.js';
 
@@ -36,8 +36,8 @@ test('while a clock is slewed, prompt requests stay on time and delayed ones lat
   }
 });
 
-test('a stamp round-trips, and a truncated one is rejected', (t) => {
-  fc.assert(
+test('a stamp round-trips, and a truncated one is rejected', async (t) => {
+  await fc.assert(
     fc.property(fc.nat(0xffffffff), fc.maxSafeNat(), fc.nat(1e6), (process, sentUs, withinMs) => {
       const bytes = encodeStamp({ process, sentUs, withinMs });
       t.deepEqual(decodeStamp(bytes), { process, sentUs, withinMs });

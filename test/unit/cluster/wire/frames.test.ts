@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FrameDecoder } from '../../../../cluster/wire/frames.js';
 import { FRAMES_AHEAD_MAX } from '../../../../cluster/wire/limits.js';
 import { appendFrame } from '../../../../cluster/wire/messages.js';
@@ -46,14 +46,14 @@ test('every message decodes the same in one piece, byte by byte and split at any
   for (let at = 0; at <= all.length; at++) t.deepEqual(decode(splitAt(all, [at])), unsplit);
 });
 
-test('frames of any size decode the same however the stream is split', (t) => {
+test('frames of any size decode the same however the stream is split', async (t) => {
   const frame = fc.record({
     kind: fc.nat(255),
     id: fc.nat(0xffffffff),
     body: fc.oneof(fc.uint8Array({ maxLength: 40 }), fc.uint8Array({ minLength: 9000, maxLength: 9100 })),
   });
   const cuts = fc.array(fc.double({ min: 0, max: 1, noNaN: true }), { maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(frame, { maxLength: 8 }), cuts, (frames, fractions) => {
       const out = new OutBuffer();
       for (const { kind, id, body } of frames) appendFrame(out, kind, id, Buffer.from(body));
@@ -65,11 +65,11 @@ test('frames of any size decode the same however the stream is split', (t) => {
   );
 });
 
-test('random bytes decode the same in one piece and byte by byte', (t) => {
+test('random bytes decode the same in one piece and byte by byte', async (t) => {
   const noise = fc.array(fc.oneof({ weight: 3, arbitrary: fc.constantFrom(0, 5, 6, 9) }, fc.nat(255)), {
     maxLength: 200,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(noise, (values) => {
       const bytes = Buffer.from(values);
       t.deepEqual(

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import { FRAME_HEADER_BYTES } from '../../../../cluster/wire/frames.js';
 import { AS_LEADER, keyError } from '../../../../cluster/wire/limits.js';
@@ -141,12 +141,12 @@ test('fields out of bounds are refused with a reason', (t) => {
   t.regex(new GetReplyFields().read(Buffer.from([1, 0]), 0, 2) ?? '', /trailing bytes/);
 });
 
-test('a row group round-trips, and its keys are announced for prefetching', (t) => {
+test('a row group round-trips, and its keys are announced for prefetching', async (t) => {
   const binary = fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes).toString('latin1'));
   const address = fc
     .tuple(fc.nat(255), fc.nat(127), binary)
     .map(([partition, db, key]) => addressAt(partition, db, key));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(address, { minLength: 1, maxLength: 8 }), fc.nat(2), fc.nat(7), (addresses, d, flags) => {
       const [isAtomic, isFromLeader] = [(flags & 1) === 1, (flags & 2) === 2];
       const rows = { addresses, objects: addresses.map(() => OBJECT), isAtomic, isFromLink: (flags & 4) === 4 };
@@ -182,9 +182,9 @@ test('rows with fields out of bounds are refused with a reason', (t) => {
   t.regex(read(0, 0, 0, 'k', Buffer.concat([OBJECT, OBJECT])), /trailing bytes/);
 });
 
-test('PUT and GET_REPLY round-trip for any key, and omit the record trailer', (t) => {
+test('PUT and GET_REPLY round-trip for any key, and omit the record trailer', async (t) => {
   const binary = fc.uint8Array({ maxLength: 80 }).map((bytes) => Buffer.from(bytes).toString('latin1'));
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.nat(255),
       fc.nat(15),

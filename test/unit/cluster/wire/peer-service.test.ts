@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { LinkEvents } from '../../../../cluster/ports/transport.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import { DiallingHandshake, ListeningHandshake } from '../../../../cluster/wire/handshake.js';
@@ -73,7 +73,7 @@ async function listening(): Promise<Pair> {
 test('random bytes before authentication at worst close the link', async (t) => {
   const { world, requests } = await listening();
   const starts = fc.constantFrom(Buffer.alloc(0), Buffer.from(GOLDEN.hello));
-  fc.assert(
+  await fc.assert(
     fc.property(starts, fc.uint8Array({ maxLength: 300 }), (start, bytes) => {
       const { link } = dialRaw(world);
       link.write(Buffer.concat([start, bytes]));
@@ -91,7 +91,7 @@ test('random frames and broken messages from a member close the link at worst', 
   const kinds = fc.constantFrom(0, 200, ...MESSAGES.map(({ kind }) => kind));
   const noise = fc.record({ kind: kinds, id: fc.constantFrom(0, 1, 2), body: fc.uint8Array({ maxLength: 120 }) });
   const flips = fc.record({ at: fc.nat(GOLDEN.put.length - 1), bits: fc.integer({ min: 1, max: 255 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(noise, { maxLength: 3 }), flips, fc.boolean(), (frames, { at, bits }, flipFirst) => {
       const { link, state } = dialAuthenticated(world);
       const put = Buffer.from(GOLDEN.put);
@@ -396,7 +396,7 @@ test('a dialler survives any answer: random bytes, before and after the handshak
     )
     .map((rows) => Buffer.concat(rows.map(({ kind, id, body }) => frameOf(kind, id, Buffer.from(body)))));
   const bytes = fc.oneof(fc.uint8Array({ maxLength: 200 }), frames);
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, fc.boolean(), (random, shaken) => {
       answer = random;
       shake = shaken;

@@ -1,21 +1,22 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { OUTSTANDING_MAX } from '../../../../cluster/wire/limits.js';
 import { GET_REPLY, PUT_REPLY } from '../../../../cluster/wire/messages.js';
 import { RequestTable } from '../../../../cluster/wire/request-table.js';
+import { draws } from '../../draws.js';
 
-test('replies in any order are matched to their requests, even when ids wrap around', (t) => {
+test('replies in any order are matched to their requests, even when ids wrap around', async (t) => {
   const firstIds = fc.constantFrom(1, 0xffffff00, 0xffffffff);
-  fc.assert(
-    fc.property(firstIds, fc.infiniteStream(fc.nat()), fc.nat(3000), (firstId, picks, count) => {
+  await fc.assert(
+    fc.property(firstIds, draws(fc.nat()), fc.nat(3000), (firstId, picks, count) => {
       const table = new RequestTable<string>(firstId);
       const waiting: number[] = [];
       for (let i = 0; i < count; i++) {
         const id = table.issue(`r${i}`, PUT_REPLY, i);
         if (id !== (firstId + i) >>> 0) throw new Error(`id ${id} is not the next`);
         waiting.push(i);
-        while (waiting.length > 0 && picks.next().value % 3 === 0) {
-          const [n = 0] = waiting.splice(picks.next().value % waiting.length, 1);
+        while (waiting.length > 0 && picks() % 3 === 0) {
+          const [n = 0] = waiting.splice(picks() % waiting.length, 1);
           if (table.take((firstId + n) >>> 0, PUT_REPLY) !== `r${n}`) throw new Error(`reply ${n} got lost`);
         }
         if (table.count !== waiting.length) throw new Error('miscounted');

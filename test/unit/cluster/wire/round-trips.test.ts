@@ -1,9 +1,9 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RoundTrips } from '../../../../cluster/wire/round-trips.js';
 
-test('the p99 of identical round trips is at most 25 % above them', (t) => {
-  fc.assert(
+test('the p99 of identical round trips is at most 25 % above them', async (t) => {
+  await fc.assert(
     fc.property(fc.integer({ min: 4, max: 2 ** 31 - 1 }), fc.integer({ min: 1, max: 3000 }), (us, count) => {
       const trips = new RoundTrips();
       for (let i = 0; i < count; i++) trips.record(us, i);

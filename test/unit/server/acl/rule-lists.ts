@@ -1,5 +1,5 @@
 /** Generates random lists of valid ACL rules, for round-trip tests and comparisons with Redis. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CORE_CATEGORIES } from '../../../../server/protocol/catalog/categories.js';
 import { REDIS_NAMES } from '../../../../server/protocol/catalog/redis-commands.js';
 

@@ -1,13 +1,13 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RULE_ERRORS } from '../../../../server/acl/selector-rules.js';
 import { User } from '../../../../server/acl/user.js';
 import { applyUserRule, mergeSelectors, withoutPassword } from '../../../../server/acl/user-rules.js';
 import { catalogue, userOf } from './fixtures.js';
 import { ruleLists } from './rule-lists.js';
 
-test("a user's description round-trips through the rule parser", (t) => {
-  fc.assert(
+test("a user's description round-trips through the rule parser", async (t) => {
+  await fc.assert(
     fc.property(ruleLists, (rules) => {
       const described = userOf(...rules).describe();
       t.is(userOf(...described.split(' ')).describe(), described);
@@ -16,8 +16,8 @@ test("a user's description round-trips through the rule parser", (t) => {
   );
 });
 
-test('a user rebuilt from its description has the same permissions', (t) => {
-  fc.assert(
+test('a user rebuilt from its description has the same permissions', async (t) => {
+  await fc.assert(
     fc.property(ruleLists, (rules) => {
       const user = userOf(...rules);
       const rebuilt = userOf(...user.describe().split(' '));
@@ -34,8 +34,8 @@ test('a user rebuilt from its description has the same permissions', (t) => {
   );
 });
 
-test('arbitrary rules never throw, and invalid ones return a known error', (t) => {
-  fc.assert(
+test('arbitrary rules never throw, and invalid ones return a known error', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.string({ unit: 'binary-ascii', maxLength: 12 })), (words) => {
       const user = new User('u', catalogue, false);
       const merged = mergeSelectors(words);

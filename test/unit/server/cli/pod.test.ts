@@ -60,7 +60,7 @@ test('only an uninterrupted minute of denials means an uninstall', (t) => {
   t.true(denial.meansUninstall(true, 120_000));
 });
 
-test('of several deleted pods, exactly one may stop', (t) => {
+test('of several deleted pods, exactly one may stop', async (t) => {
   const times = fc.array(fc.constantFrom(0, 1000, 2000), { minLength: 2, maxLength: 6 });
   const oneStops = fc.property(times, (deletedMs) => {
     const observation = seen([...deletedMs.map(deletedAt), READY]);
@@ -68,7 +68,7 @@ test('of several deleted pods, exactly one may stop', (t) => {
       deletedMs.filter((_, ordinal) => new StopGate(ordinal, 0).decide(observation).action === 'stop').length === 1
     );
   });
-  t.notThrows(() => fc.assert(oneStops));
+  await t.notThrowsAsync(fc.assert(oneStops));
 });
 
 test("a pod's memory sizes its cache, but never overrides maxmemory or starts eviction", (t) => {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readFollowOptions } from '../../../../server/cli/follow-options.js';
 import { readFollowToOptions } from '../../../../server/cli/follow-to-options.js';
 import { REMOTE_SOURCE, REMOTE_TARGET } from '../../../../server/cli/remote-options.js';
@@ -19,11 +19,11 @@ function addressWith(password: string, user = 'default'): NodeAddress {
   return { host: 'db.test', port: 7000, credentials: { user, password }, tls: undefined };
 }
 
-test(`any percent-encoded password is decoded (seed ${SEED})`, (t) => {
+test(`any percent-encoded password is decoded (seed ${SEED})`, async (t) => {
   const property = fc.property(passwords, (password) => {
     t.deepEqual(read(`redis://ann:${encodeURIComponent(password)}@db.test:7000`), addressWith(password, 'ann'));
   });
-  fc.assert(property, { seed: SEED });
+  await fc.assert(property, { seed: SEED });
 });
 
 test('a password with @ : / # % needs no encoding', (t) => {
@@ -32,13 +32,13 @@ test('a password with @ : / # % needs no encoding', (t) => {
   }
 });
 
-test(`no part of a raw password becomes the host (seed ${SEED})`, (t) => {
+test(`no part of a raw password becomes the host (seed ${SEED})`, async (t) => {
   const property = fc.property(fc.constantFrom('', 'ann'), passwords, (user, password) => {
     const address = read(`redis://${user}:${password}@db.test:7000`);
     if (typeof address === 'string') t.regex(address, /ambiguous/);
     else t.like(address, { host: 'db.test', port: 7000 });
   });
-  fc.assert(property, { seed: SEED, numRuns: 1000 });
+  await fc.assert(property, { seed: SEED, numRuns: 1000 });
 });
 
 test('an ambiguous address is rejected', (t) => {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   integer,
   listOf,
@@ -41,9 +41,9 @@ test('sizes have the units of redis.conf: k counts in thousands, kb in 1024s', (
   t.is(parsedReason(size(1024, 2048).parse('4kb')), 'argument must be between 1024 and 2048 inclusive');
 });
 
-test('a printed size reads back as the same number of bytes', (t) => {
+test('a printed size reads back as the same number of bytes', async (t) => {
   const any = size(0, Number.MAX_SAFE_INTEGER);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(), fc.constantFrom(1, 1024, 1024 ** 2), (count, unit) => {
       t.is(parsedValue(any.parse(printSize(count * unit))), count * unit);
     }),

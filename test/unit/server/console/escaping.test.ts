@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compileBytesGlob } from '../../../../cluster/bytes/glob.js';
 import { bytesOfDraft, draftOf } from '../../../../server/console/drafts.js';
 import {
@@ -17,8 +17,8 @@ const anyBytes = fc.oneof(
   fc.string({ unit: fc.constantFrom('\\', 'x', 'n', 'N', '4', 'a', '\n', '\xc3', '\xa4') }),
 );
 
-test('any bytes round-trip through escaping, and the escaped text has no control characters', (t) => {
-  t.notThrows(() =>
+test('any bytes round-trip through escaping, and the escaped text has no control characters', async (t) => {
+  await t.notThrowsAsync(
     fc.assert(
       fc.property(anyBytes, (bytes) => unescaped(escaped(bytes)) === bytes && !/\p{Cc}/u.test(escaped(bytes))),
       { numRuns: 2000 },
@@ -42,12 +42,14 @@ test('a value is edited as plain text only if a textarea preserves its bytes', (
   for (const bytes of ['a\r\nb', '\xef\xbb\xbfa', '\xff', '\0']) t.is(plainText(bytes), undefined);
 });
 
-test('any bytes survive an input, which turns carriage returns into line feeds or drops both', (t) => {
+test('any bytes survive an input, which turns carriage returns into line feeds or drops both', async (t) => {
   const survives = (bytes: string, kind: 'line' | 'text'): boolean => {
     const draft = draftOf({ name: 'value', kind }, bytes);
     return bytesOfDraft(draft) === bytes && !(kind === 'line' ? /[\r\n\0]/ : /[\r\0]/).test(draft.text);
   };
-  t.notThrows(() => fc.assert(fc.property(anyBytes, fc.constantFrom('line', 'text'), survives), { numRuns: 1000 }));
+  await t.notThrowsAsync(
+    fc.assert(fc.property(anyBytes, fc.constantFrom('line', 'text'), survives), { numRuns: 1000 }),
+  );
 });
 
 test('JSON is indented for editing without a change to its numbers or strings', (t) => {
@@ -55,7 +57,7 @@ test('JSON is indented for editing without a change to its numbers or strings', 
   t.is(text, '{\n  "a,\\":{": [\n    18446744073709551615,\n    1.0\n  ],\n  "b": {}\n}');
 });
 
-test('the pattern of a prefix matches exactly the keys that begin with it', (t) => {
+test('the pattern of a prefix matches exactly the keys that begin with it', async (t) => {
   const name = fc.string({ unit: fc.constantFrom(...'\\*?[]^-xn2a\n\xff'), maxLength: 4 });
   const isExact = (prefix: string, other: string): boolean => {
     const matches = compileBytesGlob(patternBytes(patternOfPrefix(prefix)));
@@ -63,6 +65,6 @@ test('the pattern of a prefix matches exactly the keys that begin with it', (t) 
       (key) => matches(Buffer.from(key, 'latin1')) === key.startsWith(prefix),
     );
   };
-  t.notThrows(() => fc.assert(fc.property(name, name, isExact), { numRuns: 1000 }));
+  await t.notThrowsAsync(fc.assert(fc.property(name, name, isExact), { numRuns: 1000 }));
   t.is(patternBytes('a\\x2a\\*[0-9]*'), 'a\\*\\*[0-9]*');
 });

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { TREE_CHILDREN_MAX } from '../../../../server/console/limits.js';
 import { childrenOf, rootOf, type TreeNode } from '../../../../server/console/tree-nodes.js';
 import { bytesOfText, visibleJson } from '../../../../server/types/view/escaping.js';
@@ -22,10 +22,14 @@ function expanded(text: string, bytesMax = text.length): string {
   return printed(bytes, rootOf({ bytes, length: text.length }));
 }
 
-test('the expanded tree has the text of the document', (t) => {
+test('the expanded tree has the text of the document', async (t) => {
   const stored = String.raw`{"9":18446744073709551615,"1":1.0,"a\",":["\\",{},[],"]},"],"":null}`;
   t.is(expanded(stored), stored);
-  fc.assert(fc.property(fc.json().map(bytesOfText), (text) => expanded(text) === text));
+  const documents = fc.json({ depthSize: 'large' }).map(bytesOfText);
+  await fc.assert(
+    fc.property(documents, (text) => expanded(text) === text),
+    { numRuns: 200 },
+  );
 });
 
 test('many members or items are grouped into nested ranges', (t) => {

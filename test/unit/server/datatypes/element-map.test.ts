@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { runToCompletion } from '../../../../cluster/collections/key-command.js';
 import { UNPACKED_MAX } from '../../../../cluster/collections/packed/packed-elements.js';
 import { nodeRandom } from '../../../../cluster/ports/node-random.js';
@@ -27,7 +27,7 @@ function mapOf(held: readonly string[], isPacked = false): ElementMap {
   return byName;
 }
 
-test('a scan returns each stable name once, despite concurrent changes and switching nodes', (t) => {
+test('a scan returns each stable name once, despite concurrent changes and switching nodes', async (t) => {
   const run = fc.property(names, names, fc.integer({ min: 1, max: 30 }), (stable, others, count) => {
     const transient = others.filter((name) => !stable.includes(name));
     // The two nodes differ in representation, insertion order and transient names.
@@ -46,7 +46,7 @@ test('a scan returns each stable name once, despite concurrent changes and switc
     } while (cursor !== 0);
     t.deepEqual(found.filter((name) => stable.includes(name)).sort(), [...stable].sort());
   });
-  t.notThrows(() => fc.assert(run));
+  await t.notThrowsAsync(fc.assert(run));
 });
 
 for (const isPacked of [false, true]) {

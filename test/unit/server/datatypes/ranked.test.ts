@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   firstPosition,
   isPosition,
@@ -10,9 +10,9 @@ import {
 import { Ranked } from '../../../../server/datatypes/ranked.js';
 import { byMode } from '../../../run-mode.js';
 
-test('lookups by rank stay correct after inserts and removals', (t) => {
+test('lookups by rank stay correct after inserts and removals', async (t) => {
   const step = fc.record({ rank: fc.nat(5_000), inserts: fc.boolean(), item: fc.nat() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.nat(), { maxLength: 3_000 }), fc.array(step, { maxLength: 200 }), (first, steps) => {
       const model = [...first];
       const ranked = new Ranked(first);
@@ -47,8 +47,8 @@ test('lookups by rank scale to 100,000 items', (t) => {
   t.is(ranked.at(75_000), 25_000);
 });
 
-test('list positions sort in list order after inserts anywhere', (t) => {
-  fc.assert(
+test('list positions sort in list order after inserts anywhere', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(), fc.nat(3)), { minLength: 1, maxLength: 300 }), (steps) => {
       const positions = [firstPosition(1)];
       for (const [writer, [rank, how]] of steps.entries()) {
@@ -84,7 +84,7 @@ test('list positions stay short after thousands of inserts next to one element',
   t.true(longest <= 40, `${longest} bytes`);
 });
 
-test('list positions stay in order when a level is full', (t) => {
+test('list positions stay in order when a level is full', async (t) => {
   const level = (position: number) => positionWithin('', position - 2 ** 31, 5);
   for (const [before, after] of [
     [firstPosition(0), firstPosition(0) + level(40)],
@@ -103,7 +103,7 @@ test('list positions stay in order when a level is full', (t) => {
         }
       },
     );
-    fc.assert(property, { numRuns: 30 });
+    await fc.assert(property, { numRuns: 30 });
   }
 });
 

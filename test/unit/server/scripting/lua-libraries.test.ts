@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Reference } from '../../../commands/reference.js';
 import { compareLibraries } from './library-comparison.js';
 import {
@@ -64,9 +64,12 @@ const shortText = fc.uint8Array({ maxLength: 31 }).map(quoted);
 const { value } = fc.letrec<{ value: string; table: string }>((tie) => ({
   value: fc.oneof({ maxDepth: 4 }, number, text, fc.constantFrom('true', 'false', 'cjson.null'), tie('table')),
   table: fc.oneof(
-    fc.array(tie('value'), { maxLength: 20 }).map((items) => `{${items.join(', ')}}`),
+    fc.array(tie('value'), { maxLength: 10, size: 'max' }).map((items) => `{${items.join(', ')}}`),
     fc
-      .array(fc.tuple(fc.oneof(shortText, fc.integer({ min: 1, max: 9 }).map(String)), tie('value')), { maxLength: 20 })
+      .array(fc.tuple(fc.oneof(shortText, fc.integer({ min: 1, max: 9 }).map(String)), tie('value')), {
+        maxLength: 10,
+        size: 'max',
+      })
       .map((entries) => `{${entries.map(([key, item]) => `[${key}] = ${item}`).join(', ')}}`),
   ),
 }));
@@ -74,7 +77,7 @@ const { value } = fc.letrec<{ value: string; table: string }>((tie) => ({
 /** JSON with whitespace, escapes and occasional syntax errors. */
 const json = fc
   .tuple(
-    fc.json({ stringUnit: 'grapheme' }),
+    fc.json({ stringUnit: 'grapheme', depthSize: 'large' }),
     fc.constantFrom(0, 1, 2),
     fc.option(fc.tuple(fc.nat(), fc.constantFrom('', '"', '\\', ',', ' ', '}', ']', '0', '\\u12aF', '\0'))),
   )
@@ -116,7 +119,7 @@ const expression = fc.oneof(
 
 test('the Lua libraries match redis-server on random input', async (t) => {
   await fc.assert(
-    fc.asyncProperty(fc.array(expression, { minLength: 10, maxLength: 30 }), async (expressions) => {
+    fc.property(fc.array(expression, { minLength: 10, maxLength: 30 }), async (expressions) => {
       const { theirs, ours } = await compareLibraries(redis, expressions);
       t.deepEqual(ours, theirs);
     }),

@@ -1,6 +1,6 @@
 import assert from 'node:assert';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MasterChoice } from '../../../../server/sentinel/master-choice.js';
 import { byMode, SEED } from '../../../run-mode.js';
 import { ManualTimers } from '../../cluster/storage/disk/manual-world.js';
@@ -92,7 +92,7 @@ test('all nodes name one master, which changes only when it stalls or is unready
   const node = fc.constantFrom(...IDS);
   const faults = fc.array(fc.tuple(fc.constantFrom('stall', 'unready', 'link'), node, node), { minLength: 5 });
   const delays = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 3 });
-  const property = fc.asyncProperty(delays, faults, async (delaysMs, steps) => {
+  const property = fc.property(delays, faults, async (delaysMs, steps) => {
     const network = new Network(delaysMs);
     let master = await network.settle();
     for (const [kind, id, other] of steps) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PackedElements } from '../../../../../cluster/collections/packed/packed-elements.js';
 import { PackedMap } from '../../../../../cluster/collections/packed/packed-map.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
@@ -49,7 +49,7 @@ for (const [order, keyOfName] of [
   ['names', () => 0],
   ['keys that repeat', (name: string) => Number.parseInt(name, 10) % 13],
 ] as const) {
-  test(`packed elements ordered by ${order} and by value are found by name and rank after puts, deletes and restores`, (t) => {
+  test(`packed elements ordered by ${order} and by value are found by name and rank after puts, deletes and restores`, async (t) => {
     const run = fc.property(fc.array(anyBatch, { minLength: 2, maxLength: 10 }), (batches) => {
       let packed = new PackedElements(keyOfName, keyOfValue);
       const model = new Map<string, Element>();
@@ -80,7 +80,7 @@ for (const [order, keyOfName] of [
         t.is(packed.byValue.rank, byValue.filter(({ value }) => keyOfValue(value) < 3).length);
       }
     });
-    t.notThrows(() => fc.assert(run, { numRuns: byMode(6, 25) }));
+    await t.notThrowsAsync(fc.assert(run, { numRuns: byMode(6, 25) }));
   });
 }
 
@@ -116,7 +116,7 @@ test('the memory of a packed queue depends only on its current contents', (t) =>
   t.true(packed.bytes < 100_000, `${packed.bytes}`);
 });
 
-test('PackedMap behaves like a Map', (t) => {
+test('PackedMap behaves like a Map', async (t) => {
   const step = fc.tuple(fc.nat(20).map(String), fc.option(fc.string({ unit: 'binary-ascii' })));
   const run = fc.property(fc.array(step, { minLength: 50, maxLength: 200 }), (steps) => {
     const map = new PackedMap<string>({
@@ -133,5 +133,5 @@ test('PackedMap behaves like a Map', (t) => {
       map.size >= model.size && map.size <= model.size + 3 && steps.every(([name]) => map.get(name) === model.get(name))
     );
   });
-  t.notThrows(() => fc.assert(run));
+  await t.notThrowsAsync(fc.assert(run));
 });

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BlockCache } from '../../../../../cluster/collections/scores/block-cache.js';
 import { BlockStore } from '../../../../../cluster/collections/scores/block-store.js';
 import { ScoreIndex } from '../../../../../cluster/collections/scores/score-index.js';
@@ -21,13 +21,13 @@ async function keysOf(index: ScoreIndex): Promise<string[]> {
   return keys;
 }
 
-test('score keys sort as their members do, and decode to them', (t) => {
+test('score keys sort as their members do, and decode to them', async (t) => {
   const name = fc.uint8Array({ maxLength: 2 }).map((bytes) => Buffer.from(bytes).toString('latin1'));
   const member = fc.record({
     name,
     score: fc.oneof(fc.double({ noNaN: true }), fc.constantFrom(0, -0, 1 / 0, -1 / 0)),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(member, member, (a, b) => {
       t.deepEqual(memberOf(keyOf(a)), { name: a.name, score: a.score + 0 });
       t.is(keyOf(a) < keyOf(b), compareMembers(a, b) < 0);

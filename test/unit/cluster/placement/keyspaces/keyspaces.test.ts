@@ -1,7 +1,8 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type KeyspaceRow, Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
 import { addressAt } from '../../../address-at.js';
+import { draws } from '../../../draws.js';
 
 function row(prefix: string, over: Partial<KeyspaceRow> = {}): KeyspaceRow {
   return { prefix, n: 3, r: 2, w: 2, sloppy: true, reconcile: 'newest', durability: 'log', ...over };
@@ -27,23 +28,18 @@ test('an element has the keyspace of its owner', (t) => {
   t.is(keyspaces.ofRow(addressAt(0, 3, 'k').element('cart:7')).prefix, '');
 });
 
-test('keyspace lookup is independent of configuration order', (t) => {
+test('keyspace lookup is independent of configuration order', async (t) => {
   const anyPrefix = fc.string({ unit: fc.constantFrom('a', 'b', ':'), minLength: 1, maxLength: 3 });
-  fc.assert(
-    fc.property(
-      fc.uniqueArray(anyPrefix, { maxLength: 6 }),
-      anyPrefix,
-      fc.infiniteStream(fc.nat()),
-      (all, key, random) => {
-        const rows = [row(''), ...all.map((prefix) => row(prefix))];
-        const shuffled = rows
-          .map((each) => ({ each, at: random.next().value ?? 0 }))
-          .sort((a, b) => a.at - b.at)
-          .map(({ each }) => each);
-        const longest = all.filter((prefix) => key.startsWith(prefix)).sort((a, b) => b.length - a.length)[0] ?? '';
-        t.is(new Keyspaces(shuffled).of(key).prefix, longest);
-      },
-    ),
+  await fc.assert(
+    fc.property(fc.uniqueArray(anyPrefix, { maxLength: 6 }), anyPrefix, draws(fc.nat()), (all, key, random) => {
+      const rows = [row(''), ...all.map((prefix) => row(prefix))];
+      const shuffled = rows
+        .map((each) => ({ each, at: random() }))
+        .sort((a, b) => a.at - b.at)
+        .map(({ each }) => each);
+      const longest = all.filter((prefix) => key.startsWith(prefix)).sort((a, b) => b.length - a.length)[0] ?? '';
+      t.is(new Keyspaces(shuffled).of(key).prefix, longest);
+    }),
   );
 });
 

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MalformedFields } from '../../../../../cluster/bytes/byte-fields.js';
 import {
   encodeHintCount,
@@ -20,9 +20,9 @@ function noteOf(entry: { epoch: number; revoked: number; caughtUp: number }, isL
   return encodeNote(table, MEMBERS, isLast);
 }
 
-test('eligibility messages survive encoding and decoding', (t) => {
+test('eligibility messages survive encoding and decoding', async (t) => {
   const number = fc.maxSafeNat().map((value) => Math.max(1, value));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.record({ epoch: number, revoked: number, caughtUp: number }), fc.boolean(), (entry, isLast) => {
       const eligibility = [{ node: NODE, ...entry }];
       t.deepEqual(readEligibilityMessage(noteOf(entry, isLast)), {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Eligibility, EligibilityTable } from '../../../../../cluster/quorum/eligibility/eligibility-table.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
 
@@ -23,8 +23,8 @@ function known(table: EligibilityTable): Eligibility[] {
   return NODES.map((node) => table.of(node));
 }
 
-test('merging eligibility is commutative, associative and idempotent', (t) => {
-  fc.assert(
+test('merging eligibility is commutative, associative and idempotent', async (t) => {
+  await fc.assert(
     fc.property(UPDATES, UPDATES, UPDATES, (a, b, c) => {
       const all = known(after(a, b, c));
       t.deepEqual(known(after(c, b, a)), all);
@@ -34,8 +34,8 @@ test('merging eligibility is commutative, associative and idempotent', (t) => {
   );
 });
 
-test('a late or duplicate eligibility update changes nothing', (t) => {
-  fc.assert(
+test('a late or duplicate eligibility update changes nothing', async (t) => {
+  await fc.assert(
     fc.property(UPDATES, (updates) => {
       const table = after(updates);
       const before = known(table);
@@ -73,8 +73,8 @@ test('the caught-up state applies to the current epoch until it is revoked', (t)
   t.false(table.isCaughtUp(node), 'it may have missed writes between the epochs');
 });
 
-test('changedSince(0) reproduces the whole eligibility table', (t) => {
-  fc.assert(
+test('changedSince(0) reproduces the whole eligibility table', async (t) => {
+  await fc.assert(
     fc.property(UPDATES, (updates) => {
       const table = after(updates);
       t.deepEqual(known(after(table.changedSince(0))), known(table));

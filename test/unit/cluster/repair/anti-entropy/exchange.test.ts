@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
 import { Partitioner } from '../../../../../cluster/ring/partitioner.js';
 import { dataKey } from '../../../../../cluster/storage/disk/layout.js';
@@ -202,7 +202,7 @@ const differing = fc.array(
 
 test('replicas with random differences become equal by exchanges, and another exchange finds nothing to send', async (t) => {
   await fc.assert(
-    fc.asyncProperty(differing, async (writes) => {
+    fc.property(differing, async (writes) => {
       const cluster = await ExchangeCluster.open({ nodes: 2 });
       for (const { key, db, writer, count, at } of writes) {
         // A writer's n-th write has the same value on every node.

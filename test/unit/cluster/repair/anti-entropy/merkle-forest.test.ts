@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MerkleForest } from '../../../../../cluster/repair/anti-entropy/merkle-forest.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { BUFFER, type Durability, FSYNC, LOG } from '../../../../../cluster/storage/replica/replica.js';
@@ -132,7 +132,7 @@ for (const [name, memoryBytesMax] of [
 ] as const) {
   test(`with ${name} memory the trees equal those rebuilt from the records, after any writes, drops and restarts`, async (t) => {
     await fc.assert(
-      fc.asyncProperty(fc.array(operations, { minLength: 1, maxLength: 50 }), async (list) => {
+      fc.property(fc.array(operations, { minLength: 1, maxLength: 50 }), async (list) => {
         const run = await Run.start(memoryBytesMax);
         for (const operation of list) await run.do(operation);
         await run.check();

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   FANOUT,
   HASH_BYTES,
@@ -24,16 +24,16 @@ function rootOf(tree: MerkleTree): Buffer {
   return root;
 }
 
-test('a Merkle tree is independent of insertion order', (t) => {
-  fc.assert(
+test('a Merkle tree is independent of insertion order', async (t) => {
+  await fc.assert(
     fc.property(versions, (list) => {
       t.deepEqual(textOf(treeOf([...list].reverse())), textOf(treeOf(list)));
     }),
   );
 });
 
-test('removing versions restores the previous tree', (t) => {
-  fc.assert(
+test('removing versions restores the previous tree', async (t) => {
+  await fc.assert(
     fc.property(versions, versions, (stay, come) => {
       const tree = treeOf([...stay, ...come]);
       for (const [key, fingerprint] of come) tree.remove(keyHash({ db: 0, key }), fingerprint);
@@ -84,9 +84,9 @@ test('keys are spread evenly over the leaves', (t) => {
   t.true(Math.max(...counts) < 64 && Math.min(...counts) > 8);
 });
 
-test('a key hash depends on the database and is never 0', (t) => {
+test('a key hash depends on the database and is never 0', async (t) => {
   t.not(keyHash({ db: 0, key: 'key' }), keyHash({ db: 1, key: 'key' }));
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.nat({ max: 15 }),
       fc.string({ unit: 'binary-ascii' }),

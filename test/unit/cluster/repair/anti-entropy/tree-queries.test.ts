@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   decodeLeafResponse,
   encodeLeafRequest,
@@ -104,7 +104,7 @@ test('random bytes in tree and leaf messages cause no exception', async (t) => {
   const throttle = { admit: () => Promise.resolve(true) };
   const keys = new LeafKeyServer(world, replica, forest, throttle.admit);
   await fc.assert(
-    fc.asyncProperty(fc.uint8Array({ maxLength: 300 }), async (bytes) => {
+    fc.property(fc.uint8Array({ maxLength: 300 }), async (bytes) => {
       const body = Buffer.from(bytes);
       responseOf(trees, body);
       decodeTreeResponse(requested, body);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { byMode } from '../../../../run-mode.js';
 import { RebalanceCluster } from './rebalance-cluster.js';
 
@@ -98,7 +98,7 @@ class Scenario {
 
 test('after any joins, leaves and crashes, every acknowledged key is on exactly its primaries', async (t) => {
   await fc.assert(
-    fc.asyncProperty(steps, async (taken) => {
+    fc.property(steps, async (taken) => {
       const cluster = await RebalanceCluster.open({
         founders: 4,
         // Acknowledged writes must also survive a power loss.

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { heartbeatSlackMs } from '../../../../../cluster/repair/tombstones/limits.js';
 import {
   judge,
@@ -98,9 +98,9 @@ test('the node state encoding is stable across versions', (t) => {
   });
 });
 
-test('if all nodes need validation, at least one finds its data valid, so they cannot deadlock', (t) => {
+test('if all nodes need validation, at least one finds its data valid, so they cannot deadlock', async (t) => {
   const wentMs = fc.integer({ min: 0, max: NOW_MS });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(wentMs, { minLength: 2, maxLength: 5 }), (all) => {
       // The state that a node reports for an unvalidated partition. It last reaped before it went down.
       const stateOf = (downSinceMs: number): NodeState => {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MalformedFields } from '../../../../../cluster/bytes/byte-fields.js';
 import { REAP_KEY_BYTES_MAX, REAP_KEYS_MAX } from '../../../../../cluster/repair/tombstones/limits.js';
 import {
@@ -18,8 +18,8 @@ const anyRows = fc.array(fc.record({ db: fc.nat(15), fingerprint: fc.nat(0xfffff
   maxLength: 20,
 });
 
-test('a reap request round-trips, and is malformed if truncated or extended', (t) => {
-  fc.assert(
+test('a reap request round-trips, and is malformed if truncated or extended', async (t) => {
+  await fc.assert(
     fc.property(anyRows, fc.nat(0xffff), (rows, partition) => {
       const candidates = rows.map(({ db, key, fingerprint }) => ({
         address: addressAt(partition, db, key),

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   decodeDatabaseRequest,
   decodeResponse,
@@ -79,8 +79,8 @@ test('truncated database messages and invalid permutations are rejected', (t) =>
   t.is(decodeResponse(Buffer.alloc(0)), undefined);
 });
 
-test('the database decoders never throw on random bytes', (t) => {
-  fc.assert(
+test('the database decoders never throw on random bytes', async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 3000 }), (bytes) => {
       decodeDatabaseRequest(Buffer.from(bytes));
       decodeResponse(Buffer.from(bytes));

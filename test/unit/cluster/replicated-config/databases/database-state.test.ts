@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   type DatabaseState,
   flushed,
@@ -43,8 +43,8 @@ function canCoexist(...states: readonly DatabaseState[]): boolean {
   });
 }
 
-test('joining database states is commutative, associative and idempotent', (t) => {
-  fc.assert(
+test('joining database states is commutative, associative and idempotent', async (t) => {
+  await fc.assert(
     fc.property(anyState, anyState, anyState, (a, b, c) => {
       fc.pre(canCoexist(a, b, c));
       t.deepEqual(joinStates(a, b), joinStates(b, a));
@@ -56,8 +56,8 @@ test('joining database states is commutative, associative and idempotent', (t) =
   t.pass();
 });
 
-test('joining a known database state returns the same object', (t) => {
-  fc.assert(
+test('joining a known database state returns the same object', async (t) => {
+  await fc.assert(
     fc.property(anyState, anyState, (a, b) => {
       const both = joinStates(a, b);
       t.is(joinStates(both, b), both);
@@ -69,8 +69,8 @@ test('joining a known database state returns the same object', (t) => {
   t.pass();
 });
 
-test('the database order stays a permutation after any swaps', (t) => {
-  fc.assert(
+test('the database order stays a permutation after any swaps', async (t) => {
+  await fc.assert(
     fc.property(anyState, anyState, (a, b) => {
       const { stored } = joinStates(a, b).order;
       t.is(new Set(stored).size, DB_COUNT);

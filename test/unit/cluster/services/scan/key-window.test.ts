@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KeyWindow } from '../../../../../cluster/services/scan/key-window.js';
 import { HASH_MAX } from '../../../../../cluster/services/scan/scan-position.js';
 
@@ -41,8 +41,8 @@ test('a window holds 200,000 keys in 5 MB, in hash order', (t) => {
   );
 });
 
-test('a window has exactly the keys of its hash range, however small its limits', (t) => {
-  fc.assert(
+test('a window has exactly the keys of its hash range, however small its limits', async (t) => {
+  await fc.assert(
     fc.property(
       fc.array(key),
       fc.array(key),
@@ -63,9 +63,9 @@ test('a window has exactly the keys of its hash range, however small its limits'
   );
 });
 
-test('paging through windows returns every key that exists throughout, despite inserts and deletes', (t) => {
+test('paging through windows returns every key that exists throughout, despite inserts and deletes', async (t) => {
   const change = fc.record({ key, comes: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.uniqueArray(key),
       fc.array(fc.array(change, { maxLength: 5 }), { maxLength: 30 }),

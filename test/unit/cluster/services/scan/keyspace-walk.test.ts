@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { partitionOf, slotOf } from '../../../../../cluster/ring/slots.js';
 import { HEDGE_MS } from '../../../../../cluster/services/scan/limits.js';
@@ -24,7 +24,7 @@ function hold(scan: ScriptedScan, name: string, object: Buffer): void {
 test('a walk returns every key that exists throughout, despite inserts and deletes between steps', async (t) => {
   const change = fc.record({ key, comes: fc.boolean() });
   const rounds = fc.array(fc.array(change, { maxLength: 6 }), { maxLength: 20 });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.uniqueArray(key, { maxLength: 30 }),
     fc.uniqueArray(key, { maxLength: 10 }),
     rounds,

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { DB_COUNT } from '../../../../../cluster/ring/address.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { PAGE_ROWS_MAX } from '../../../../../cluster/services/scan/limits.js';
@@ -22,19 +22,19 @@ const page = fc
   .array(row, { maxLength: 5 })
   .map((rows) => ({ rows: rows.sort((a, b) => a.hash - b.hash), upTo: HASH_MAX }));
 
-test('scan queries and responses round-trip', (t) => {
+test('scan queries and responses round-trip', async (t) => {
   const query = fc.record({
     db: fc.integer({ min: 0, max: 15 }),
     rows: fc.integer({ min: 1, max: PAGE_ROWS_MAX }),
     positions: fc.array(position, { maxLength: 10 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(query, (sent) => {
       t.deepEqual(decodeScanQuery(encodeScanQuery(sent), 256), sent);
     }),
   );
   const pages = fc.array(fc.option(page, { nil: undefined }), { maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(pages, (answered) => {
       const positions = answered.map(() => ({ partition: 0 as Partition, after: 0 }));
       t.deepEqual(decodeScanResponse(encodeScanResponse(answered), positions), answered);
@@ -61,8 +61,8 @@ test('invalid scan queries and responses are rejected', (t) => {
   t.is(decodeScanResponse(encodeScanResponse([undefined, undefined]), positions), undefined);
 });
 
-test('the scan decoders do not throw on random bytes', (t) => {
-  fc.assert(
+test('the scan decoders do not throw on random bytes', async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       t.notThrows(() => decodeScanQuery(Buffer.from(bytes), 256));
       t.notThrows(() => decodeScanResponse(Buffer.from(bytes), [{ partition: 0 as Partition, after: 0 }]));

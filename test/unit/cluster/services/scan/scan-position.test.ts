@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { deriveKeys } from '../../../../../cluster/replicated-config/cluster-keys.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import {
@@ -12,9 +12,9 @@ import {
 
 const PARTITIONS_MAX = 16384;
 
-test('a cursor round-trips its position and fits exactly in a double', (t) => {
+test('a cursor round-trips its position and fits exactly in a double', async (t) => {
   const partition = fc.integer({ min: 0, max: PARTITIONS_MAX - 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(partition, fc.integer({ min: 0, max: HASH_MAX - 1 }), (number, after) => {
       const position = { partition: number as Partition, after };
       const text = String(cursorOf(position));
@@ -40,14 +40,14 @@ test('a cursor past the last partition ends the scan', (t) => {
   t.is(positionOf(2 * partitionSpan - 1, 2), undefined);
 });
 
-test('the scan hash of a key depends on the secret and is always positive', (t) => {
+test('the scan hash of a key depends on the secret and is always positive', async (t) => {
   const [one, other] = [
     hashOfCluster(deriveKeys('a secret of sixteen', 0).scan),
     hashOfCluster(deriveKeys('another of sixteen', 0).scan),
   ];
   t.is(one('key'), hashOfCluster(deriveKeys('a secret of sixteen', 0).scan)('key'));
   t.not(one('key'), other('key'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string(), (key) => {
       const hash = one(key);
       t.true(Number.isSafeInteger(hash) && hash > 0 && hash <= HASH_MAX);

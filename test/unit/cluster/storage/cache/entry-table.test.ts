@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import type { Entry } from '../../../../../cluster/storage/cache/entry.js';
 import { EntryTable } from '../../../../../cluster/storage/cache/entry-table.js';
@@ -22,8 +22,8 @@ function keyOf(index: number): string {
   return `${index}`.repeat(index % 7 === 0 ? 100 : 1);
 }
 
-test('an entry keeps its key and latest record while other entries change', (t) => {
-  fc.assert(
+test('an entry keeps its key and latest record while other entries change', async (t) => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 2000, size: 'max' }), (steps) => {
       const table = new EntryTable();
       const model = new Map<number, { entry: Entry; record: Buffer | undefined }>();

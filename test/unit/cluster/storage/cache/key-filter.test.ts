@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KeyFilter } from '../../../../../cluster/storage/cache/key-filter.js';
 import { KeyHash } from '../../../../../cluster/storage/cache/key-hash.js';
 import { longTest } from '../../../../long-test.js';
@@ -7,8 +7,8 @@ import { longTest } from '../../../../long-test.js';
 const MB = 1024 ** 2;
 const hash = new KeyHash('secret');
 
-test('the key filter has no false negatives', (t) => {
-  fc.assert(
+test('the key filter has no false negatives', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.integer()), fc.constantFrom(0, MB), (hashes, bytesMax) => {
       const filter = new KeyFilter(() => bytesMax);
       for (const one of hashes) filter.add(one);

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import type { Entry } from '../../../../../cluster/storage/cache/entry.js';
 import { EntryTable, NO_ENTRY } from '../../../../../cluster/storage/cache/entry-table.js';
@@ -10,10 +10,10 @@ import { addressAt } from '../../../address-at.js';
 
 const PARTITION = 0 as Partition;
 
-test('the key index matches a Map under random inserts and removals', (t) => {
+test('the key index matches a Map under random inserts and removals', async (t) => {
   const key = fc.record({ db: fc.integer({ min: 0, max: 2 }), text: fc.integer({ min: 0, max: 3000 }).map(String) });
   const step = fc.record({ key, removes: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 4000, size: 'max' }), (steps) => {
       const table = new EntryTable();
       const index = new KeyIndex(table, 'secret');
@@ -45,10 +45,10 @@ test('removing an entry that is not in the index throws', (t) => {
   t.throws(() => index.remove(1, 2));
 });
 
-test('a key hashes the same as text and as bytes, and differently with another secret', (t) => {
+test('a key hashes the same as text and as bytes, and differently with another secret', async (t) => {
   const [hash, other] = [new KeyHash('one'), new KeyHash('other')];
   let same = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 700 }), fc.nat({ max: 5 }), (key, offset) => {
       const bytes = Buffer.concat([Buffer.alloc(offset, 1), key, Buffer.alloc(3, 2)]);
       const ofBytes = hash.ofBytes(bytes, offset, offset + key.length);

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { NO_ENTRY } from '../../../../../cluster/storage/cache/entry-table.js';
 import { KeyPrefetcher } from '../../../../../cluster/storage/cache/key-prefetcher.js';
@@ -19,8 +19,8 @@ const step = fc.record({
   db: fc.integer({ min: 0, max: 1 }),
 });
 
-test('a lookup returns the right entry regardless of what was prefetched', (t) => {
-  fc.assert(
+test('a lookup returns the right entry regardless of what was prefetched', async (t) => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const cache = new ObjectCache(1, Number.POSITIVE_INFINITY, 'secret');
       const prefetcher = new KeyPrefetcher(cache.table, cache.index, cache.next, UNOBSERVED);

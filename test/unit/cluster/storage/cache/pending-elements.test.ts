@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NodeTimers } from '../../../../../cluster/ports/node-timers.js';
 import { Address, compareCursors } from '../../../../../cluster/ring/address.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
@@ -14,14 +14,14 @@ const NAMES = 3_000;
 
 const collection = (which: number): Address => new Address(PARTITION, which % 2, 'k'.repeat(1 + (which >> 1)));
 
-test('pending elements iterate in row order, in both directions, after any inserts and removals', (t) => {
+test('pending elements iterate in row order, in both directions, after any inserts and removals', async (t) => {
   const bound = fc.tuple(fc.nat({ max: 3 }), fc.nat({ max: NAMES }));
   const run = fc.record({
     of: fc.nat({ max: 3 }),
     from: fc.nat({ max: NAMES }),
     step: fc.integer({ min: -7, max: 7 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(run, { minLength: 2, maxLength: 12 }), bound, bound, (runs, one, other) => {
       const table = new EntryTable();
       const elements = new PendingElements(table);

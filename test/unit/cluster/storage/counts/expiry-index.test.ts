@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NodeTimers } from '../../../../../cluster/ports/node-timers.js';
 import { Address } from '../../../../../cluster/ring/address.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
@@ -10,7 +10,7 @@ import { MemoryStore } from '../../../../simulation/world/memory-store.js';
 test('the expiry index returns every key, also an overdue one, and never reads behind its last page', async (t) => {
   /** Each round adds one batch that expires this many seconds from now, and then reads some pages. */
   const round = fc.record({ inS: fc.integer({ min: -5, max: 3 }), pages: fc.nat(3) });
-  const run = fc.asyncProperty(fc.array(round, { maxLength: 8 }), async (rounds) => {
+  const run = fc.property(fc.array(round, { maxLength: 8 }), async (rounds) => {
     const timers = new NodeTimers();
     const store = new MemoryStore(timers);
     const index = new ExpiryIndex(store, timers);

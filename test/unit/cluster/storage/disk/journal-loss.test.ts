@@ -2,10 +2,11 @@
 import fs, { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Store } from '../../../../../cluster/ports/store.js';
 import { journalRowNumber, STORAGE_KIND, storageKey } from '../../../../../cluster/storage/disk/layout.js';
 import { byMode } from '../../../../run-mode.js';
+import { draws } from '../../../draws.js';
 import { failingWrites } from './failing-writes.js';
 import { deletion, filesOf, intactRowsOf, numbersOf, open, row, tempStoreDir } from './journal-fixture.js';
 import { SyncedFiles } from './power-loss.js';
@@ -147,8 +148,8 @@ test.serial('power loss never rolls a journaled key back past its last synced ve
     },
     { weight: 1, arbitrary: fc.record({ kind: fc.constant('crash' as const), isPowerLost: fc.boolean() }) },
   );
-  const randomStreams = fc.infiniteStream(fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }));
-  const property = fc.asyncProperty(
+  const randomStreams = draws(fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }));
+  const property = fc.property(
     fc.array(step, { minLength: 5, maxLength: 40 }),
     randomStreams,
     async (steps, random) => {
@@ -162,8 +163,8 @@ test.serial('power loss never rolls a journaled key back past its last synced ve
           const before = model;
           const copy = `${dir}'`;
           // The RocksDB log may or may not have reached the disk.
-          if (random.next().value < 0.5) synced.markLogsSynced(dir);
-          synced.copy(dir, copy, one.isPowerLost ? 'power' : 'process', () => random.next().value);
+          if (random() < 0.5) synced.markLogsSynced(dir);
+          synced.copy(dir, copy, one.isPowerLost ? 'power' : 'process', random);
           await model.store.close();
           dir = copy;
           model = await KeyedStore.open(dir, KEYS);

@@ -2,7 +2,7 @@
 import { appendFileSync, mkdirSync, readFileSync, rmdirSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NodeTimers } from '../../../../../cluster/ports/node-timers.js';
 import { withChecksums } from '../../../../../cluster/storage/disk/checksummed-store.js';
 import { journalRowNumber, STORAGE_KIND } from '../../../../../cluster/storage/disk/layout.js';
@@ -62,7 +62,7 @@ test('the journal holds exactly the undeleted rows after random writes, deletion
     },
     { weight: 1, arbitrary: fc.record({ kind: fc.constant('restart' as const) }) },
   );
-  const property = fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+  const property = fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
     const dir = tempStoreDir(t);
     let store = await open(dir);
     const left: number[] = [];

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import {
   kindRange,
@@ -33,8 +33,8 @@ test('on-disk kinds keep their numbers', (t) => {
   });
 });
 
-test('a storage key round-trips its database and key', (t) => {
-  fc.assert(
+test('a storage key round-trips its database and key', async (t) => {
+  await fc.assert(
     fc.property(partitions, dbs, keys, (partition, db, key) => {
       const stored = storageKey(STORAGE_KIND.data, partition, db, key);
       t.is(storedDb(stored), db);
@@ -44,8 +44,8 @@ test('a storage key round-trips its database and key', (t) => {
   t.deepEqual([...storageKey(STORAGE_KIND.hint, 0x0102, 3, 'ÿk')], [2, 1, 2, 3, 255, 107]);
 });
 
-test('a partition, and a database within it, is one contiguous range of keys', (t) => {
-  fc.assert(
+test('a partition, and a database within it, is one contiguous range of keys', async (t) => {
+  await fc.assert(
     fc.property(partitions, dbs, keys, partitions, dbs, (partition, db, key, otherPartition, otherDb) => {
       const stored = storageKey(STORAGE_KIND.data, partition, db, key);
       const between = ({ from, to }: { from: Buffer; to: Buffer }) =>

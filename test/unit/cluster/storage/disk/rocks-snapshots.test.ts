@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Worker } from 'node:worker_threads';
 import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { StoreError, type StoreScan, type StoreWrite } from '../../../../../cluster/ports/store.js';
 import { openRocksStore, type RocksStore } from '../../../../../cluster/storage/disk/rocks-store.js';
 import { write } from './store-contract.js';
@@ -79,7 +79,9 @@ test.serial('writes complete while the scan thread is stalled, and earlier scans
 test.serial('scans that race with commits see exactly the batches that began before them', async (t) => {
   const { store } = await openStore(t);
   const batch = fc.array(fc.tuple(fc.constantFrom(...'bcdefgh'), fc.option(fc.nat(), { freq: 3 })));
-  const steps = fc.sample(fc.record({ batch, isAcknowledged: fc.boolean(), isReverse: fc.boolean() }), 500);
+  const steps = await fc.sample(fc.record({ batch, isAcknowledged: fc.boolean(), isReverse: fc.boolean() }), {
+    numRuns: 500,
+  });
   const model = new Map<string, number | null>();
   const expected: string[][] = [];
   const found = [rowsOf(store.scan(FROM, TO))];

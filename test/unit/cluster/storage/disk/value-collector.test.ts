@@ -2,7 +2,7 @@
 import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Store, StoreError } from '../../../../../cluster/ports/store.js';
 import { kindRange, STORAGE_KIND } from '../../../../../cluster/storage/disk/layout.js';
 import { ValueFiles } from '../../../../../cluster/storage/disk/node-value-files.js';
@@ -10,6 +10,7 @@ import { pause } from '../../../../../scripts/harness/processes/wait.js';
 import { longTest } from '../../../../long-test.js';
 import { byMode } from '../../../../run-mode.js';
 import { MemoryStore } from '../../../../simulation/world/memory-store.js';
+import { draws } from '../../../draws.js';
 import { ManualTimers } from './manual-world.js';
 import { write } from './store-contract.js';
 import {
@@ -265,39 +266,35 @@ test('every key keeps its latest value under random writes during relocation', a
     as: fc.constantFrom('long' as const, 'long' as const, 'short' as const, 'deleted' as const),
     pauseMs: fc.constantFrom(0, 0, 0, 5, 100, 1_000, ROUND_MS),
   });
-  const latencies = fc.infiniteStream(fc.constantFrom(0, 0, 1, 5, 50));
-  const property = fc.asyncProperty(
-    fc.array(step, { minLength: 50, maxLength: 200 }),
-    latencies,
-    async (steps, latency) => {
-      const timers = new ManualTimers();
-      const options = { latencyMs: () => latency.next().value };
-      const inner = new MemoryStore(timers, options);
-      const fixture = await openOver(inner, timers, tempStoreDir(t), FILE_BYTES);
-      const { dir, store } = fixture;
-      const latest = new Map<string, string | undefined>();
-      const written: Promise<void>[] = [];
-      const check = async (of: Store): Promise<void> => {
-        for (const [key, text] of latest) t.is(await settled(timers, textOf(of, key)), text, key);
-      };
-      for (const [version, { key, as, pauseMs }] of steps.entries()) {
-        latest.set(`${key}`, as === 'deleted' ? undefined : `${version}`);
-        const row = as === 'deleted' ? deletion(`${key}`) : (as === 'long' ? long : short)(`${key}`, `${version}`);
-        written.push(write(store, [row]));
-        await timers.advance(pauseMs);
-      }
-      await settled(timers, Promise.all(written));
-      await check(store);
-      // After collection, every file except the newest is at least half live.
-      await collectUntil(fixture, () => valueFilesOf(dir).length <= 4);
-      await check(store);
-      await settled(timers, store.close());
-      const reopened = await openOver(new MemoryStore(timers, { ...options, disk: inner.disk }), timers, dir);
-      await check(reopened.store);
-      await settled(timers, reopened.store.close());
-      rmSync(dir, { recursive: true });
-    },
-  );
+  const latencies = draws(fc.constantFrom(0, 0, 1, 5, 50));
+  const property = fc.property(fc.array(step, { minLength: 50, maxLength: 200 }), latencies, async (steps, latency) => {
+    const timers = new ManualTimers();
+    const options = { latencyMs: latency };
+    const inner = new MemoryStore(timers, options);
+    const fixture = await openOver(inner, timers, tempStoreDir(t), FILE_BYTES);
+    const { dir, store } = fixture;
+    const latest = new Map<string, string | undefined>();
+    const written: Promise<void>[] = [];
+    const check = async (of: Store): Promise<void> => {
+      for (const [key, text] of latest) t.is(await settled(timers, textOf(of, key)), text, key);
+    };
+    for (const [version, { key, as, pauseMs }] of steps.entries()) {
+      latest.set(`${key}`, as === 'deleted' ? undefined : `${version}`);
+      const row = as === 'deleted' ? deletion(`${key}`) : (as === 'long' ? long : short)(`${key}`, `${version}`);
+      written.push(write(store, [row]));
+      await timers.advance(pauseMs);
+    }
+    await settled(timers, Promise.all(written));
+    await check(store);
+    // After collection, every file except the newest is at least half live.
+    await collectUntil(fixture, () => valueFilesOf(dir).length <= 4);
+    await check(store);
+    await settled(timers, store.close());
+    const reopened = await openOver(new MemoryStore(timers, { ...options, disk: inner.disk }), timers, dir);
+    await check(reopened.store);
+    await settled(timers, reopened.store.close());
+    rmSync(dir, { recursive: true });
+  });
   await fc.assert(property, { numRuns: byMode(5, 20) });
 });
 

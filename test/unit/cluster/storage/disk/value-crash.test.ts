@@ -3,8 +3,9 @@
  * power loss.
  */
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { byMode } from '../../../../run-mode.js';
+import { draws } from '../../../draws.js';
 import { failingSyncs, failingWrites } from './failing-writes.js';
 import { SyncedFiles } from './power-loss.js';
 import { write } from './store-contract.js';
@@ -69,8 +70,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 
 test.serial('a kill never loses an acknowledged value, and power loss never loses a synced one', async (t) => {
-  const randomStreams = fc.infiniteStream(fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }));
-  const property = fc.asyncProperty(
+  const randomStreams = draws(fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }));
+  const property = fc.property(
     fc.array(step, { minLength: 5, maxLength: 40 }),
     randomStreams,
     async (steps, random) => {
@@ -85,9 +86,9 @@ test.serial('a kill never loses an acknowledged value, and power loss never lose
         else {
           let { dir } = fixture;
           if (one.lost !== 'nothing') {
-            if (random.next().value < 0.5) synced.markLogsSynced(dir);
+            if (random() < 0.5) synced.markLogsSynced(dir);
             for (const history of keys.values()) history.freeze();
-            synced.copy(dir, `${dir}'`, one.lost, () => random.next().value);
+            synced.copy(dir, `${dir}'`, one.lost, random);
             dir = `${dir}'`;
           }
           await writer.idle();
@@ -104,7 +105,11 @@ test.serial('a kill never loses an acknowledged value, and power loss never lose
       await fixture.store.close();
     },
   );
-  await fc.assert(property, { numRuns: RUNS, includeErrorInReport: true, endOnFailure: true });
+  await fc.assert(property, {
+    numRuns: RUNS,
+    endOnFailure: true,
+    plugins: [fc.defaultReporter({ includeErrorInReport: true })],
+  });
 });
 
 /** The versions written to one key, oldest first. */

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { StoreWrite } from '../../../../../cluster/ports/store.js';
 import { NO_ADDRESS } from '../../../../../cluster/ring/address.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
@@ -22,8 +22,8 @@ const records = fc.array(
   { maxLength: 8 },
 );
 
-test('a journal row round-trips its records in order', (t) => {
-  fc.assert(
+test('a journal row round-trips its records in order', async (t) => {
+  await fc.assert(
     fc.property(records, (contents) => {
       const read: unknown[] = [];
       const error = readJournalRow(journalRowOf(contents), ({ partition, db, key }, record) =>

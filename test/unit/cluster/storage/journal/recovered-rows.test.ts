@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Address } from '../../../../../cluster/ring/address.js';
 import { RecoveredRows } from '../../../../../cluster/storage/journal/recovered-rows.js';
 import { addressAt } from '../../../address-at.js';
@@ -24,7 +24,7 @@ function recoveredFrom(batches: readonly (readonly string[])[]): { rows: Recover
   return { rows: new RecoveredRows(PARTITIONS, rows, log), latest };
 }
 
-test('the latest record of each key is visited first, in any access order', (t) => {
+test('the latest record of each key is visited first, in any access order', async (t) => {
   const key = fc.constantFrom(
     '',
     'a',
@@ -42,7 +42,7 @@ test('the latest record of each key is visited first, in any access order', (t) 
     fc.record({ kind: fc.constant('partition' as const), key }),
     fc.record({ kind: fc.constant('next' as const), count: fc.integer({ min: 1, max: 5 }) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.array(key, { minLength: 1, maxLength: 6 }), { maxLength: 8 }),
       fc.array(step),

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Failure } from '../../../../../cluster/failure.js';
 import { Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
 import { MerkleForest } from '../../../../../cluster/repair/anti-entropy/merkle-forest.js';
@@ -167,7 +167,7 @@ test('bulk writes mixed with other operations lose no acknowledged write and kee
   const latencies = fc.array(fc.nat({ max: 4 }), { minLength: 1, maxLength: 7 });
   const ends = fc.constantFrom('stop' as const, 'stop' as const, 'process' as const, 'power' as const);
   const steps = fc.array(operations, { minLength: 30, maxLength: 80 });
-  const holds = fc.asyncProperty(steps, latencies, ends, async (all, latenciesMs, end) => {
+  const holds = fc.property(steps, latencies, ends, async (all, latenciesMs, end) => {
     const run = await Run.on(copyOfDisk(disk), latenciesMs);
     const { store, world } = run.opened;
     for (const operation of all) await run.run(operation);

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { EXPIRING, isLiveRecord, livenessOf } from '../../../../../cluster/storage/cache/record.js';
 import type { ScannedRow } from '../../../../../cluster/storage/replica/partition-scan.js';
@@ -280,7 +280,7 @@ for (const [name, memoryBytesMax] of [
 ] as const) {
   test(`with ${name} memory a replica keeps acknowledged writes, counts correctly and never reuses an actor after losing its writes`, async (t) => {
     await fc.assert(
-      fc.asyncProperty(fc.array(operations, { minLength: 1, maxLength: 60 }), async (list) => {
+      fc.property(fc.array(operations, { minLength: 1, maxLength: 60 }), async (list) => {
         const run = await Run.start(memoryBytesMax);
         for (const operation of list) await run.do(operation);
         await run.check();
@@ -293,7 +293,7 @@ for (const [name, memoryBytesMax] of [
 
 test('a scan of all partitions returns each cached or stored key exactly once', async (t) => {
   await fc.assert(
-    fc.asyncProperty(fc.array(operations, { minLength: 1, maxLength: 40 }), async (list) => {
+    fc.property(fc.array(operations, { minLength: 1, maxLength: 40 }), async (list) => {
       const run = await Run.start(3_000);
       for (const operation of list) await run.do(operation);
       // Merges that wait for a key to be read are not in the replica yet.

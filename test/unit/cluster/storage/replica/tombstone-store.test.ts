@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NodeTimers } from '../../../../../cluster/ports/node-timers.js';
 import type { StoreScan } from '../../../../../cluster/ports/store.js';
 import { kindRange, STORAGE_KIND, storageKey } from '../../../../../cluster/storage/disk/layout.js';
@@ -24,7 +24,7 @@ async function rowsOf(scan: StoreScan, count: number, bytesMax: number | undefin
 }
 
 test('a store with separate tombstones reads like a plain one, and can skip those written since the upgrade', async (t) => {
-  const run = fc.asyncProperty(
+  const run = fc.property(
     fc.array(change, { maxLength: 25 }),
     fc.nat(6),
     fc.integer({ min: 1, max: 4 }),

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
 import { MerkleForest } from '../../../../../cluster/repair/anti-entropy/merkle-forest.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
@@ -118,7 +118,7 @@ test('writes during the warm-up are counted once, and never overwritten by what 
     { maxLength: 60 },
   );
   await fc.assert(
-    fc.asyncProperty(writes, fc.constantFrom(5_000, 100_000, 10_000_000), async (list, memoryBytesMax) => {
+    fc.property(writes, fc.constantFrom(5_000, 100_000, 10_000_000), async (list, memoryBytesMax) => {
       const copy = { rows: new Map(disk.rows), unsynced: [], synced: new Map(disk.synced) };
       const opened = await OpenedReplica.open(world, { disk: copy, memoryBytesMax });
       const live = new Map(KEYS.map((key, i) => [key, i % 3 !== 0]));

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { JOURNAL_EXCESS_BYTES_MAX } from '../../../../../cluster/storage/replica/limits.js';
 import { BUFFER, type Durability, FSYNC, LOG } from '../../../../../cluster/storage/replica/replica.js';
 import { mergeTogether, whenKnown } from '../../../../../cluster/storage/replica/when-known.js';
@@ -65,7 +65,7 @@ function checkDisk(opened: OpenedReplica, groups: readonly (readonly WrittenRow[
 
 test('a kill at any moment leaves all rows of an atomic write on disk, or none', async (t) => {
   await fc.assert(
-    fc.asyncProperty(fc.array(steps, { minLength: 1, maxLength: 40 }), async (list) => {
+    fc.property(fc.array(steps, { minLength: 1, maxLength: 40 }), async (list) => {
       const opened = await OpenedReplica.openWarm(new ManualWorld(), { memoryBytesMax: 10_000_000 });
       const groups: WrittenRow[][] = [];
       for (const step of list) {

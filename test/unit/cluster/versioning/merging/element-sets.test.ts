@@ -1,6 +1,6 @@
 /** The merge of small collections, on the versions that random writes and merges produce. */
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { rowOf } from '../../../../../cluster/types/table.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
 import { applyWrites, mergedValue, readElement } from '../../../../../cluster/versioning/merging/element-entries.js';
@@ -101,12 +101,12 @@ const LAWS: Record<string, (a: ElementSet, b: ElementSet, c: ElementSet) => Elem
 };
 
 for (const [law, results] of Object.entries(LAWS)) {
-  test(`the merge of elements, increments and TTLs is ${law}`, (t) => {
+  test(`the merge of elements, increments and TTLs is ${law}`, async (t) => {
     const property = fc.property(VERSIONS, ([a, b, c]) => {
       const [first, ...others] = results(a, b, c).map(stateOf);
       for (const other of others) t.deepEqual(other, first);
     });
-    fc.assert(property, { numRuns: 500 });
+    await fc.assert(property, { numRuns: 500 });
   });
 }
 

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { median, medianRun } from '../../../../../scripts/bench/throughput/median.js';
 
 test('the median is the middle value, or the mean of the two middle values', (t) => {
@@ -7,8 +7,8 @@ test('the median is the middle value, or the mean of the two middle values', (t)
   t.is(median([4, 1, 3, 100]), 3.5);
 });
 
-test('as many values lie below the median as above it', (t) => {
-  fc.assert(
+test('as many values lie below the median as above it', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.integer(), { minLength: 1 }), (values) => {
       const middle = median(values);
       const below = values.filter((value) => value < middle).length;

@@ -59,8 +59,8 @@ test('with Q/S tokens per node, the busiest of 30 nodes serves N * ceil(Q/S) par
   }
 });
 
-test('every strategy assigns each key to N nodes', (t) => {
-  fc.assert(
+test('every strategy assigns each key to N nodes', async (t) => {
+  await fc.assert(
     fc.property(fc.nat(), fc.integer({ min: 1, max: 12 }), fc.integer({ min: 1, max: 20 }), (seed, nodes, each) => {
       const tokens = randomTokens(nodes, each, new Prng(seed));
       const n = Math.min(3, nodes);

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { bitAt, countBits, findBit } from '../../../../../server/commands/bits/bit-search.js';
 
 /** Buffers at every alignment, with runs of 0x00 and 0xff that the search skips a word at a time. */
@@ -19,8 +19,8 @@ function digitsOf(value: Buffer): string {
   return [...value].map((byte) => byte.toString(2).padStart(8, '0')).join('');
 }
 
-test('bitAt counts from the most significant bit and returns 0 past the end', (t) => {
-  fc.assert(
+test('bitAt counts from the most significant bit and returns 0 past the end', async (t) => {
+  await fc.assert(
     fc.property(values, (value) => {
       const digits = digitsOf(value);
       t.is([...digits].map((_, offset) => bitAt(value, offset)).join(''), digits);
@@ -30,8 +30,8 @@ test('bitAt counts from the most significant bit and returns 0 past the end', (t
   t.is(bitAt(Buffer.from([0xff]), 2 ** 32 - 1), 0);
 });
 
-test('countBits counts the set bits in a range', (t) => {
-  fc.assert(
+test('countBits counts the set bits in a range', async (t) => {
+  await fc.assert(
     fc.property(inValue, ({ value, range }) => {
       const digits = digitsOf(value).slice(range.first, range.last + 1);
       t.is(countBits(value, range), digits.replaceAll('0', '').length);
@@ -39,8 +39,8 @@ test('countBits counts the set bits in a range', (t) => {
   );
 });
 
-test('findBit returns the first matching bit in a range', (t) => {
-  fc.assert(
+test('findBit returns the first matching bit in a range', async (t) => {
+  await fc.assert(
     fc.property(inValue, fc.constantFrom(0, 1), ({ value, range }, bit) => {
       const at = digitsOf(value).indexOf(`${bit}`, range.first);
       t.is(findBit(value, bit, range), at > range.last ? -1 : at);

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   alignedCopy,
   type BitwiseOperation,
@@ -22,8 +22,8 @@ const OF_BYTES: Readonly<Record<BitwiseOperation, (a: number, b: number) => numb
   xor: (a, b) => a ^ b,
 };
 
-test('bitwise operations combine byte by byte and zero-pad the shorter string', (t) => {
-  fc.assert(
+test('bitwise operations combine byte by byte and zero-pad the shorter string', async (t) => {
+  await fc.assert(
     fc.property(operations, values, values, (operation, a, b) => {
       const expected = Buffer.from(
         Array.from({ length: Math.max(a.length, b.length) }, (_, at) => OF_BYTES[operation](a[at] ?? 0, b[at] ?? 0)),
@@ -33,8 +33,8 @@ test('bitwise operations combine byte by byte and zero-pad the shorter string', 
   );
 });
 
-test('AND, OR and XOR are commutative and associative', (t) => {
-  fc.assert(
+test('AND, OR and XOR are commutative and associative', async (t) => {
+  await fc.assert(
     fc.property(operations, values, values, values, (operation, a, b, c) => {
       const inOrder = bitwise(operation, bitwise(operation, a, b), c);
       t.true(bitwise(operation, bitwise(operation, c, b), a).equals(inOrder));
@@ -43,7 +43,7 @@ test('AND, OR and XOR are commutative and associative', (t) => {
   );
 });
 
-test('NOT is its own inverse', (t) => {
-  fc.assert(fc.property(values, (value) => t.true(bitwiseNot(bitwiseNot(value)).equals(value))));
+test('NOT is its own inverse', async (t) => {
+  await fc.assert(fc.property(values, (value) => t.true(bitwiseNot(bitwiseNot(value)).equals(value))));
   t.deepEqual(bitwiseNot(Buffer.of(0, 255, 0x0f)), Buffer.of(255, 0, 0xf0));
 });

@@ -61,8 +61,8 @@ const maps = fc
   )
   .map(([count, lost, more]) => mapOf(count, lost, Math.min(1 + more, count)));
 
-test('all slots are covered, in order and once, by masters that can be reached', (t) => {
-  fc.assert(
+test('all slots are covered, in order and once, by masters that can be reached', async (t) => {
+  await fc.assert(
     fc.property(maps, (map) => {
       let next = 0;
       for (const { first, last, master } of map.ranges) {
@@ -76,8 +76,8 @@ test('all slots are covered, in order and once, by masters that can be reached',
   );
 });
 
-test('adjacent slot ranges with the same master are merged', (t) => {
-  fc.assert(
+test('adjacent slot ranges with the same master are merged', async (t) => {
+  await fc.assert(
     fc.property(maps, (map) => {
       const owners = map.ranges.map(({ master }) => master.member.id);
       for (const [at, owner] of owners.entries()) t.not(owner, owners[at + 1]);
@@ -102,9 +102,9 @@ test('a fallback is master where no primary can be reached', (t) => {
   t.true(map.ranges.every((range) => range.master.member.port === 7000));
 });
 
-test('SLOTS, SHARDS and NODES agree, and give each node one role and one shard', (t) => {
+test('SLOTS, SHARDS and NODES agree, and give each node one role and one shard', async (t) => {
   const items = (tree: ReplyTree | undefined): readonly ReplyTree[] => (typeof tree === 'object' ? tree : []);
-  fc.assert(
+  await fc.assert(
     fc.property(maps, (map) => {
       const ranges = items(treeOf(written(2, (out) => writeSlots(out, map)))).map(items);
       const shards = items(treeOf(written(2, (out) => writeShards(out, map))));
@@ -142,8 +142,8 @@ function parseNodes(text: string) {
     });
 }
 
-test('CLUSTER NODES has a line for each node, all masters, with every slot once', (t) => {
-  fc.assert(
+test('CLUSTER NODES has a line for each node, all masters, with every slot once', async (t) => {
+  await fc.assert(
     fc.property(maps, (map) => {
       const lines = parseNodes(nodesText(map));
       t.is(lines.length, map.nodes.length);

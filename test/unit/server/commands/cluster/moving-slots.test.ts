@@ -122,12 +122,12 @@ const somePartitions = fc.uniqueArray(
   fc.integer({ min: 0, max: PARTITIONS - 1 }).map((partition) => partition as Partition),
 );
 
-test('every slot has a master in any ownership state', (t) => {
+test('every slot has a master in any ownership state', async (t) => {
   const members = new FakeMembership([FIRST, SECOND, THIRD]);
   members.join(FOURTH);
   members.depart(SECOND.id);
   const ids: readonly NodeId[] = members.nodes().map(({ id }) => id);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.tuple(somePartitions, somePartitions, somePartitions, somePartitions), (held) => {
       for (const [at, partitions] of held.entries()) members.setOwnership(ids[at] ?? FIRST.id, partitions);
       let next = 0;

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type CommonRun, commonLength, commonRuns } from '../../../../../server/commands/strings/common-subsequence.js';
 
 /** Small alphabets produce long common subsequences. The longer strings need several machine words per table row. */
@@ -43,8 +43,8 @@ function positionsOf(runs: readonly CommonRun[]): (readonly [number, number])[] 
   );
 }
 
-test('the LCS length and matches agree with the classic dynamic programming table', (t) => {
-  fc.assert(
+test('the LCS length and matches agree with the classic dynamic programming table', async (t) => {
+  await fc.assert(
     fc.property(texts, texts, (a, b) => {
       const [left, right] = [Buffer.from(a, 'latin1'), Buffer.from(b, 'latin1')];
       const path = pathOf(a, b);

@@ -1,12 +1,12 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { indexRange, isReversed } from '../../../../../server/commands/strings/index-range.js';
 
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
 
-test('indexRange selects the same items as an inclusive array slice', (t) => {
-  fc.assert(
+test('indexRange selects the same items as an inclusive array slice', async (t) => {
+  await fc.assert(
     fc.property(
       fc.bigInt({ min: -12n, max: 12n }),
       fc.bigInt({ min: -12n, max: 12n }),

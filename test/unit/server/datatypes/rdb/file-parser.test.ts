@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { crc64 } from '../../../../../server/datatypes/rdb/crc64.js';
 import { type FileEntry, FileParser, UnreadableFile } from '../../../../../server/datatypes/rdb/file-parser.js';
 import { encodeString } from '../../../../../server/datatypes/rdb/rdb-writer.js';
@@ -61,8 +61,8 @@ test('an RDB file that Valkey saved during a slot import is parsed', (t) => {
   t.is(parsed(Buffer.concat(file), 4).length, 1);
 });
 
-test('a corrupt or truncated RDB file is rejected with the byte offset', (t) => {
-  fc.assert(
+test('a corrupt or truncated RDB file is rejected with the byte offset', async (t) => {
+  await fc.assert(
     fc.property(fc.nat(FILE.length - 1), fc.integer({ min: 1, max: 255 }), (at, change) => {
       const damaged = Buffer.from(FILE);
       damaged[at] ^= change;

@@ -1,6 +1,6 @@
 /** The files are synthetic, in the layouts that the releases of RediSearch write. */
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FileParser } from '../../../../../server/datatypes/rdb/file-parser.js';
 import { SEED } from '../../../../run-mode.js';
 import {
@@ -76,14 +76,14 @@ test('unsupported options are kept, and aliases and synonyms are named', (t) => 
   });
 });
 
-test('an index of an unknown encoding or layout is reported, and the keys are still read', (t) => {
+test('an index of an unknown encoding or layout is reported, and the keys are still read', async (t) => {
   const parts = indexParts(25, 'a', [TITLE, TAGS, vector('v', 0, 0, 3, 0, 0)]);
   const unknown = { indexes: [], skipped: ['search indexes of RediSearch: "a"'] };
   t.deepEqual(read(redisearchData(99, parts)), unknown);
   t.deepEqual(read(redisearchData(25, [...parts, 0])), unknown);
   const part = fc.oneof(fc.nat(40), fc.constantFrom<Part>(UNSORTED, '', 'x'.repeat(70_000), { double: Number.NaN }));
   const change = fc.tuple(fc.integer({ min: 1, max: parts.length }), fc.nat(2), fc.array(part, { maxLength: 2 }));
-  fc.assert(
+  await fc.assert(
     fc.property(change, ([at, removed, added]) => {
       const changed = [...parts.slice(0, at), ...added, ...parts.slice(at + removed)];
       const { indexes, skipped } = read(redisearchData(25, changed), 2 ** 20);

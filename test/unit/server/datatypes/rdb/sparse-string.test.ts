@@ -1,7 +1,7 @@
 /** Long strings of module values are written from their non-zero parts, and read back in units. */
 
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { lzfBlocks } from '../../../../../server/datatypes/rdb/lzf.js';
 import { ModuleReader, ModuleWriter } from '../../../../../server/datatypes/rdb/module-parts.js';
 import { PayloadWriter } from '../../../../../server/datatypes/rdb/payload-writer.js';
@@ -32,7 +32,7 @@ function readInUnits(value: Buffer, length: number, unitBytes: number): Buffer {
   return all;
 }
 
-test('a sparse string reads back the same, whole and in units', (t) => {
+test('a sparse string reads back the same, whole and in units', async (t) => {
   const part = fc.tuple(fc.oneof(fc.nat(12), fc.nat(600), fc.nat(150_000)), fc.uint8Array({ maxLength: 100 }));
   const property = fc.property(fc.array(part), fc.constantFrom(4, 1000, 1024, 2 ** 18), (spaced, unitBytes) => {
     let length = 0;
@@ -46,7 +46,7 @@ test('a sparse string reads back the same, whole and in units', (t) => {
     t.true(new ModuleReader(new RdbReader(value)).string().equals(wanted));
     t.true(readInUnits(value, length, unitBytes).equals(wanted));
   });
-  fc.assert(property, { seed: SEED });
+  await fc.assert(property, { seed: SEED });
 });
 
 test('matches reach back across blocks', (t) => {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { crc64 } from '../../../../../server/datatypes/rdb/crc64.js';
 import { lzfDecompress } from '../../../../../server/datatypes/rdb/lzf.js';
 import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
@@ -34,8 +34,8 @@ const REDIS_PAYLOADS: readonly (readonly [value: string, payload: string])[] = [
 ];
 const COMPRESSED_BY_REDIS = '00c30b405a0361626361e04b02016263';
 
-test('any string round-trips through DUMP and RESTORE', (t) => {
-  fc.assert(
+test('any string round-trips through DUMP and RESTORE', async (t) => {
+  await fc.assert(
     fc.property(text, (value) => {
       t.deepEqual(restoredString(dumpString(value), MANY), value);
     }),
@@ -66,8 +66,8 @@ test('an oversized string is rejected before decompression', (t) => {
   t.is(restoredString(dumpString(Buffer.from('abc')), 2), 'too long');
 });
 
-test('corrupt and random payloads are rejected without throwing', (t) => {
-  fc.assert(
+test('corrupt and random payloads are rejected without throwing', async (t) => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 50 }), fc.nat(200), (bytes, length) => {
       t.notThrows(() => restoredString(Buffer.from(bytes), MANY));
       const unpacked = lzfDecompress(Buffer.from(bytes), length);

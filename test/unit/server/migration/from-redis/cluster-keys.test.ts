@@ -2,7 +2,7 @@
  * Tests keys that migrate back and forth between two Redis masters whose replication streams interleave arbitrarily.
  */
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type HashSlot, slotOf } from '../../../../../cluster/ring/slots.js';
 import type { NodeClient, NodeReply } from '../../../../../server/client/node-client.js';
 import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
@@ -102,7 +102,7 @@ const event = fc.record({
 });
 
 test("every key converges to the source's value in any interleaving of the masters' streams", async (t) => {
-  const property = fc.asyncProperty(fc.array(event, { maxLength: 60, size: 'max' }), async (events) => {
+  const property = fc.property(fc.array(event, { maxLength: 60, size: 'max' }), async (events) => {
     const { masters, ours, keys } = new Fixture();
     const catchUp = async (): Promise<void> => {
       for (const master of masters) await master.deliver(master.stream.length);

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type SourceEvent, SourceParser, wordsOf } from '../../../../../server/migration/from-redis/source-parser.js';
 
 const MARK = 'f0'.repeat(20);
@@ -23,10 +23,10 @@ const STREAMS: readonly (readonly [head: string, offset: number, reply: string, 
 ];
 
 for (const [preamble, offset, reply, file] of STREAMS) {
-  test(`the stream after ${reply} parses the same with any chunking`, (t) => {
+  test(`the stream after ${reply} parses the same with any chunking`, async (t) => {
     const bytes = Buffer.from(preamble + SENT.join(''), 'latin1');
     const ends = SENT.map((_, at) => offset + SENT.slice(0, at + 1).join('').length);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: bytes.length })), (cuts) => {
         const at = [0, ...cuts.sort((a, b) => a - b), bytes.length];
         const parser = new SourceParser(offset);

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Timers } from '../../../../../cluster/ports/timers.js';
 import { Distribution } from '../../../../../server/monitoring/cluster/latency-distribution.js';
 import { STEP_BYTES_MAX } from '../../../../../server/monitoring/cluster/limits.js';
@@ -53,7 +53,7 @@ test('percentiles of packed and merged histograms are within 3 % of the exact va
     minLength: 1,
     maxLength: 300,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(values, { minLength: 1, maxLength: 4 }), (nodes) => {
       const sum = new Distribution();
       for (const ofNode of nodes) {

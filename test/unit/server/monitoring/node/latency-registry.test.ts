@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Histogram } from 'hdr-histogram-js';
 import type { Timer, Timers } from '../../../../../cluster/ports/timers.js';
 import { buildHistogram } from '../../../../../server/monitoring/node/latency-recording.js';
@@ -129,7 +129,7 @@ test('old samples leave the last-minute window but stay in the lifetime totals',
 test('for any sequence of samples and ticks, lifetime counts all samples and last-minute the last six intervals', async (t) => {
   const { book: registry, ticks } = await open();
   let name = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.nat({ max: 5 }), { maxLength: 30 }), (perInterval) => {
       const recorder = registry.recorder(`run ${name++ % 50}`);
       recorder.reset();

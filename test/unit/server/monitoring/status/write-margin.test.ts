@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { KeyspaceRow } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
 import { sharedMachinesOf } from '../../../../../cluster/placement/machines.js';
 import type { Placement } from '../../../../../cluster/placement/placement.js';
@@ -36,7 +36,7 @@ function rejectsWrites(placement: Placement, rule: KeyspaceRow): boolean {
   );
 }
 
-test("the write margin agrees with the write path's own check under every set of failures", (t) => {
+test("the write margin agrees with the write path's own check under every set of failures", async (t) => {
   const property = fc.property(CLUSTERS, ({ rule, lists, zones, machines, up }) => {
     const placementsWith = (alive: readonly number[]) =>
       lists.map(({ order, n }) => {
@@ -56,5 +56,5 @@ test("the write margin agrees with the write path's own check under every set of
       partitionsStopped: stoppedWith(up),
     });
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
 });

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Member } from '../../../../../cluster/membership/membership.js';
 import { ClientIds, isClusterWideId } from '../../../../../server/net/cluster-clients/client-ids.js';
 
@@ -35,13 +35,13 @@ test('a node gives up its tag to a joining node that precedes it', (t) => {
   t.not(old.next(), joining.next());
 });
 
-test('client ids increase and are safe integers, whatever the clock says', (t) => {
+test('client ids increase and are safe integers, whatever the clock says', async (t) => {
   const increase = fc.property(fc.array(fc.double({ min: 0, max: 1e14, noNaN: true })), (times) => {
     const issuer = idsAt(() => times.shift() ?? 0);
     const ids = Array.from({ length: 12 }, () => issuer.next());
     return ids.every((id, at) => isClusterWideId(id) && id > (ids[at - 1] ?? 0));
   });
-  t.notThrows(() => fc.assert(increase));
+  await t.notThrowsAsync(fc.assert(increase));
 });
 
 test('client ids keep increasing after a restart', (t) => {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CommandOrder } from '../../../../../server/net/connection/command-order.js';
 import type { Joinable, OrderedReply } from '../../../../../server/net/connection/delayed-commands.js';
 import { type OrderClass, RELEASE } from '../../../../../server/protocol/catalog/order-class.js';
@@ -44,9 +44,9 @@ function holdsBack(earlier: Command, { orderClass, keys, isMessage }: Command): 
 
 const hasSameSingleKey = (one: Command, other: Command) => one.keys?.length === 1 && `${one.keys}` === `${other.keys}`;
 
-test('a command starts exactly when nothing holds it back but its own job, or those on its single key', (t) => {
+test('a command starts exactly when nothing holds it back but its own job, or those on its single key', async (t) => {
   let [joinedCount, takenAlongCount] = [0, 0];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(arrival, arrival, fc.nat()), { size: 'medium' }), (steps) => {
       const order = new CommandOrder({
         suspend: t.fail,

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   EXPECTED_REPLY_BYTES_MAX,
   TICK_WRITE_BYTES_MAX,
@@ -44,7 +44,7 @@ test('replies are sent in request order, regardless of completion order', async 
     maxLength: 100,
   });
   await fc.assert(
-    fc.asyncProperty(rounds, fc.boolean(), async (commands, flushesEach) => {
+    fc.property(rounds, fc.boolean(), async (commands, flushesEach) => {
       const before = loopback.newest().commandCount;
       commands.forEach(({ later, bytes }, i) => {
         const text = `${i}.${'x'.repeat(bytes)}`;

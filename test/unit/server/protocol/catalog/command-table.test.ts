@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { commandRows } from '../../../../../server/commands/table.js';
 import { CommandTable } from '../../../../../server/protocol/catalog/command-table.js';
 import { keyPositions } from '../../../../../server/protocol/catalog/described-command.js';
@@ -10,17 +10,17 @@ function inSomeCase(text: string, seed: number): string {
   return [...text].map((char, at) => ((seed >> (at % 30)) & 1 ? char.toUpperCase() : char)).join('');
 }
 
-test('every command is found by its name in any letter case', (t) => {
-  fc.assert(
+test('every command is found by its name in any letter case', async (t) => {
+  await fc.assert(
     fc.property(fc.constantFrom(...commandRows), fc.nat(), (row, seed) => {
       t.is(table.find(Buffer.from(inSomeCase(row.name, seed)))?.row, row);
     }),
   );
 });
 
-test('unknown command names and partial matches are not found', (t) => {
+test('unknown command names and partial matches are not found', async (t) => {
   const names = new Set(commandRows.map((row) => row.name));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       const name = Buffer.from(bytes);
       fc.pre(!names.has(name.toString('latin1').toLowerCase()));

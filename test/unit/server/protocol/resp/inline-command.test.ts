@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { splitInline } from '../../../../../server/protocol/resp/inline-command.js';
 
 /** How redis-server 7.0.15 splits these lines. Undefined means the error `unbalanced quotes in request`. */
@@ -42,8 +42,8 @@ test('inline commands are split as Redis splits them', (t) => {
   for (const [line, words] of LINES) t.deepEqual(split(line), words?.slice(), line);
 });
 
-test('any bytes round-trip as a quoted, hex-escaped argument', (t) => {
-  fc.assert(
+test('any bytes round-trip as a quoted, hex-escaped argument', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array()), (words) => {
       const hex = (byte: number): string => `\\x${byte.toString(16).padStart(2, '0')}`;
       const line = words.map((word) => `"${Array.from(word, hex).join('')}"`).join(' ');
@@ -55,11 +55,11 @@ test('any bytes round-trip as a quoted, hex-escaped argument', (t) => {
   );
 });
 
-test('the splitter never throws, and its output is never longer than its input', (t) => {
+test('the splitter never throws, and its output is never longer than its input', async (t) => {
   const bytes = fc.array(
     fc.oneof(fc.constantFrom(...Buffer.from(' "\'\\xntab09\r\n')), fc.integer({ min: 0, max: 255 })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, (line) => {
       const words = splitInline(Buffer.from(line), 0, line.length) ?? [];
       t.true(words.reduce((sum, word) => sum + word.length, 0) <= line.length);

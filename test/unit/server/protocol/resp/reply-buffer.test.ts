@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   POOLED_BUFFER_BYTES_MAX,
   REPLY_BYTES_INITIAL,
@@ -68,7 +68,7 @@ test('every reply type is encoded correctly in RESP2 and RESP3', (t) => {
   }
 });
 
-test('replies of any number and size are concatenated in order', (t) => {
+test('replies of any number and size are concatenated in order', async (t) => {
   const pool = new BufferPool();
   const reply = fc.oneof(
     fc.nat({ max: REPLIES.length - 1 }).map((i): [Write, string] => [REPLIES[i]?.[0] ?? t.fail, REPLIES[i]?.[1] ?? '']),
@@ -81,7 +81,7 @@ test('replies of any number and size are concatenated in order', (t) => {
       .map((n): [Write, string] => [(out) => out.bulkText('t'.repeat(n)), `$${n}\r\n${'t'.repeat(n)}\r\n`]),
     fc.nat({ max: 5_000 }).map((n): [Write, string] => [(out) => out.error('e'.repeat(n)), `-${'e'.repeat(n)}\r\n`]),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(reply, fc.nat({ max: 9 })), { maxLength: 100 }), (replies) => {
       const out = new ReplyBuffer(pool);
       const all = new ReplyBuffer(pool);

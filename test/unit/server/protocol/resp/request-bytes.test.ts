@@ -1,13 +1,13 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RequestMemory } from '../../../../../server/protocol/resp/request-bytes.js';
 
-test('retained request bytes of any length survive reuse of the read buffer', (t) => {
+test('retained request bytes of any length survive reuse of the read buffer', async (t) => {
   const lengths = fc.array(fc.oneof(fc.integer({ min: 1, max: 300 }), fc.integer({ min: 1, max: 65_536 })), {
     minLength: 1,
     maxLength: 60,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(lengths, (all) => {
       const memory = new RequestMemory();
       const read = Buffer.alloc(65_536);

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LINE_BYTES_MAX, type RequestLimits, RUN_REQUESTS_MAX } from '../../../../../server/protocol/resp/limits.js';
 import { RequestMemory } from '../../../../../server/protocol/resp/request-bytes.js';
 import { RequestReader, type RequestSink } from '../../../../../server/protocol/resp/request-reader.js';
@@ -144,10 +144,10 @@ test('the reader enforces its limits', (t) => {
   t.deepEqual(read(['x'.repeat(101), '\n'], limits).errors, ['query buffer full']);
 });
 
-test('random requests parse the same with any chunking', (t) => {
+test('random requests parse the same with any chunking', async (t) => {
   const request = fc.array(fc.uint8Array({ maxLength: 40 }), { minLength: 1, maxLength: 5 });
   const cuts = fc.array(fc.nat(), { maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(request, { maxLength: 60 }), cuts, (requests, points) => {
       const stream = Buffer.concat(requests.map(encode));
       const expected = requests.map((args) => args.map((arg) => Buffer.from(arg).toString('latin1')));
@@ -156,7 +156,7 @@ test('random requests parse the same with any chunking', (t) => {
   );
 });
 
-test('random bytes never throw, and parse the same with any chunking', (t) => {
+test('random bytes never throw, and parse the same with any chunking', async (t) => {
   const likely = fc.constantFrom(
     '*',
     '$',
@@ -174,7 +174,7 @@ test('random bytes never throw, and parse the same with any chunking', (t) => {
   );
   const unlikely = fc.uint8Array({ maxLength: 8 }).map((bytes) => Buffer.from(bytes).toString('latin1'));
   const stream = fc.array(fc.oneof({ weight: 5, arbitrary: likely }, unlikely), { maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(stream, fc.array(fc.nat(), { maxLength: 10 }), (parts, points) => {
       const bytes = Buffer.from(parts.join(''), 'latin1');
       t.deepEqual(read(cutAt(bytes, points)), read([bytes]));
@@ -301,10 +301,10 @@ test('a request with many arguments parses with any chunking, and counts as buff
   }
 });
 
-test('readers that share parsers get their own requests, also if one is fed while another dispatches', (t) => {
+test('readers that share parsers get their own requests, also if one is fed while another dispatches', async (t) => {
   const requests = fc.array(fc.array(fc.string(), { minLength: 1 }), { minLength: 1 });
   const feeds = fc.array(fc.record({ at: fc.nat(2), bytes: fc.integer({ min: 1, max: 60 }), isNested: fc.boolean() }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.tuple(requests, requests, requests), feeds, (sent, drawn) => {
       const due = [...drawn];
       const unsent = sent.map((all) => Buffer.concat(all.map((args) => encode(args.map((arg) => Buffer.from(arg))))));
@@ -360,9 +360,9 @@ test('the keys of pipelined requests are prefetched before the first request is 
   ]);
 });
 
-test('RequestRun.slice matches a Buffer slice, also for repeated arguments', (t) => {
+test('RequestRun.slice matches a Buffer slice, also for repeated arguments', async (t) => {
   const word = fc.string({ maxLength: 10, unit: fc.constantFrom('a', 'b', 'G', '\0', 'ÿ') });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(word, { maxLength: 300 }), fc.nat({ max: 5 }), (all, start) => {
       const chunk = Buffer.from(`${' '.repeat(start)}${all.join('')}`, 'latin1');
       const run = RequestRun.over(chunk, start, chunk.length);

@@ -1,7 +1,7 @@
 /** The expected sizes and bits are those of RedisBloom 8.8. */
 import { setTimeout } from 'node:timers/promises';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Redis } from 'ioredis';
 import { ModuleWriter } from '../../../../../server/datatypes/rdb/module-parts.js';
 import { appendFooter, stripFooter } from '../../../../../server/datatypes/rdb/payload.js';
@@ -137,7 +137,7 @@ test.serial('a damaged header or payload is refused, or gives a filter that work
   const [[, header]] = await chunksOf('sound');
   const body = stripFooter(await dump('sound'))?.bytes ?? Buffer.alloc(0);
   await fc.assert(
-    fc.asyncProperty(fc.boolean(), fc.nat(), fc.nat(255), async (isHeader, at, byte) => {
+    fc.property(fc.boolean(), fc.nat(), fc.nat(255), async (isHeader, at, byte) => {
       const damaged = Buffer.from(isHeader ? header : body);
       damaged[1 + (at % (damaged.length - 1))] = byte;
       await call('DEL', 'damaged');

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { murmurHash64 } from '../../../../../cluster/bytes/murmur-hash.js';
 import type { Writers } from '../../../../../cluster/collections/rollback-log.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
@@ -24,9 +24,9 @@ const items = (prefix: string, count: number): string[] => Array.from({ length: 
 const found = (side: Side, wanted: readonly string[]): number =>
   side.run('BF.MEXISTS', ...wanted).split(':1').length - 1;
 
-test('the bits of an item equal those of 64-bit arithmetic', (t) => {
+test('the bits of an item equal those of 64-bit arithmetic', async (t) => {
   const sizes = fc.integer({ min: 1, max: LAYER_BYTES_MAX });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array(), fc.nat(HASHES_MAX), sizes, (bytes, index, size) => {
       const item = Buffer.from(bytes);
       const a = murmurHash64(item, 0xc6a4a7935bd1e995n);

@@ -1,7 +1,7 @@
 /** A JSON document is one more data type: it works with everything that keys work with. */
 import { setTimeout as pause } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Redis } from 'ioredis';
 import { TextParser } from '../../../../../server/types/json/text-parser.js';
 import { byMode } from '../../../../run-mode.js';
@@ -71,13 +71,13 @@ test.serial(
         { maxDepth: 2 },
         fc.nat(99),
         fc.constantFrom('s', 'é"'),
-        fc.array(tie('plain'), { maxLength: 4 }),
-        fc.dictionary(fc.constantFrom('a', 'b', 'c'), tie('plain')),
+        fc.array(tie('plain'), { maxLength: 4, size: 'max' }),
+        fc.dictionary(fc.constantFrom('a', 'b', 'c'), tie('plain'), { maxKeys: 10, size: 'max' }),
       ),
     }));
     const steps = fc.array(fc.tuple(fc.nat(), fc.nat(200), plain), { minLength: 20, maxLength: 60 });
     const tooDeep = `{"a":{"b":null},"z":${'['.repeat(126)}${']'.repeat(126)}}`;
-    const run = fc.asyncProperty(steps, async (all) => {
+    const run = fc.property(steps, async (all) => {
       const model: Plain = { a: { b: [1, { c: 2 }, 3], c: [] }, keep: 'x' };
       await clients[0].call('JSON.SET', 'd', '$', JSON.stringify(model));
       for (const [choice, dice, value] of all) {

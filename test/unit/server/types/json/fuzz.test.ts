@@ -4,7 +4,7 @@
 
 import test from 'ava';
 import { encode, Token, Type } from 'cborg';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RE2JS } from 're2js';
 import { FileParser } from '../../../../../server/datatypes/rdb/file-parser.js';
 import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
@@ -29,9 +29,9 @@ const { json } = fc.letrec<{ json: Json }>((tie) => ({
     fc.bigInt(-(2n ** 63n), 2n ** 64n - 1n),
     fc.double({ noNaN: true, noDefaultInfinity: true }),
     text,
-    fc.array(tie('json'), { maxLength: 4 }).map(arrayOf),
+    fc.array(tie('json'), { maxLength: 4, size: 'max' }).map(arrayOf),
     fc
-      .uniqueArray(fc.tuple(text, tie('json')), { maxLength: 4, selector: ([name]) => name })
+      .uniqueArray(fc.tuple(text, tie('json')), { maxLength: 4, size: 'max', selector: ([name]) => name })
       .map((members) => ({ names: members.map(([name]) => name), values: members.map(([, value]) => value) })),
   ),
 }));
@@ -73,7 +73,7 @@ function orError<T>(run: () => T): T | JsonError {
   }
 }
 
-test('a value survives as text, and in both RDB encodings', (t) => {
+test('a value survives as text, and in both RDB encodings', async (t) => {
   const property = fc.property(json, (value) => {
     const printed = printJson(value);
     t.deepEqual(parseJson(printed), value);
@@ -82,10 +82,10 @@ test('a value survives as text, and in both RDB encodings', (t) => {
     const payload = dumped({ type: 'ReJSON-RL', words: [Buffer.from('R'), printed] });
     t.deepEqual(payload, appendFooter([Buffer.of(7), moduleValue(3, printed)]));
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test('the parser accepts the texts that JSON.parse accepts, unless it cannot store them', (t) => {
+test('the parser accepts the texts that JSON.parse accepts, unless it cannot store them', async (t) => {
   const property = fc.property(json, damage, (value, edits) => {
     const bytes = damaged(printJson(value), edits);
     const parsed = orError(() => parseJson(bytes));
@@ -93,10 +93,10 @@ test('the parser accepts the texts that JSON.parse accepts, unless it cannot sto
     else if (!/UTF-8|surrogate|out of range/.test(parsed.message)) t.throws(() => JSON.parse(`${bytes}`));
     else t.pass();
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test('a damaged payload is refused, or gives valid JSON', (t) => {
+test('a damaged payload is refused, or gives valid JSON', async (t) => {
   const property = fc.property(json, damage, fc.boolean(), fc.boolean(), (value, edits, isCbor, isInside) => {
     const [encoding, content] = isCbor ? [4, cborOf(value)] : [3, printJson(value)];
     const result = restoredText(
@@ -105,7 +105,7 @@ test('a damaged payload is refused, or gives valid JSON', (t) => {
     if (result.startsWith('error')) t.regex(result, /: (data|unsupported: .*|too long)$/);
     else t.is(`${printJson(parseJson(Buffer.from(result)))}`, result);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 test('packed arrays are read at their own width', (t) => {
@@ -130,7 +130,7 @@ test('packed arrays are read at their own width', (t) => {
     t.is(restoredText(moduleValue(4, Buffer.from(hex, 'hex'))), expected, hex.slice(0, 30));
 });
 
-test('every finite float of 16 bits, and random items of the other packings, are restored exactly', (t) => {
+test('every finite float of 16 bits, and random items of the other packings, are restored exactly', async (t) => {
   const restoredItems = (tag: string, items: ArrayBufferView): Json => {
     const bytes = encode(Buffer.from(items.buffer));
     return parseJson(Buffer.from(restoredText(moduleValue(4, Buffer.concat([Buffer.from(tag, 'hex'), bytes])))));
@@ -164,7 +164,7 @@ test('every finite float of 16 bits, and random items of the other packings, are
     const values = Array.from<number, Json>(items, (item) => (tag.startsWith('5') ? item : BigInt(item)));
     t.deepEqual(restoredItems(`d8${tag}`, items), arrayOf(values));
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 test('a file names the encodings that can not be read', (t) => {
@@ -176,7 +176,7 @@ test('a file names the encodings that can not be read', (t) => {
   t.regex(JSON.stringify(entries[0]), /ReJSON-RL, in an encoding that only RedisJSON before 2.0/);
 });
 
-test('any path gives an error or matches that lead to their values', (t) => {
+test('any path gives an error or matches that lead to their values', async (t) => {
   const tokens =
     '$ @ . .. * [ ] [?( )] ( ) , : 0 1 -1 a "" \'a\' "(" == != < >= =~ && || true null 1.5 \\ é [*] [0] ["a"]'.split(
       ' ',
@@ -190,10 +190,10 @@ test('any path gives an error or matches that lead to their values', (t) => {
     for (const { value, parent, index } of matches)
       t.is(value, isContainer(parent?.value) ? parent.value.values[index] : root);
   });
-  fc.assert(property, { numRuns: 10 * RUNS.numRuns });
+  await fc.assert(property, { numRuns: 10 * RUNS.numRuns });
 });
 
-test('the path of each value selects it in both dialects, and $..* selects them all', (t) => {
+test('the path of each value selects it in both dialects, and $..* selects them all', async (t) => {
   function* pathsIn(value: Json, path: string): Generator<[string, Json]> {
     for (const [at, child] of isContainer(value) ? value.values.entries() : []) {
       const name = isContainer(value) ? value.names?.[at] : undefined;
@@ -209,10 +209,10 @@ test('the path of each value selects it in both dialects, and $..* selects them 
     for (const [path, value] of all) t.deepEqual([select(`$${path}`), select(path)], [[value], [value]]);
     t.is(select('$..*').length, all.length);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test('a pattern matches as a JavaScript pattern with Unicode classes does', (t) => {
+test('a pattern matches as a JavaScript pattern with Unicode classes does', async (t) => {
   const word = '[\\p{Alphabetic}\\p{M}\\p{Nd}\\p{Pc}]';
   const edge = `(?:(?<=${word})(?!${word})|(?<!${word})(?=${word}))`;
   const tokens = Object.entries({
@@ -242,7 +242,7 @@ test('a pattern matches as a JavaScript pattern with Unicode classes does', (t) 
     const [patterns, oracle] = [new Patterns(new Budget(0)), new RegExp(`^[\\s\\S]*?(?:${theirs})`, 'v')];
     for (const text of all) t.is(patterns.isFound(ours, text), oracle.test(text), `${ours} in ${JSON.stringify(text)}`);
   });
-  fc.assert(property, { numRuns: RUNS.numRuns / 5 });
+  await fc.assert(property, { numRuns: RUNS.numRuns / 5 });
 });
 
 test('a search compiles each of its patterns once, and pays for every copy of a Unicode class', (t) => {
@@ -253,7 +253,7 @@ test('a search compiles each of its patterns once, and pays for every copy of a 
   t.throws(() => new Patterns(new Budget(0)).isFound('\\w{1000}'.repeat(17), 'é'), { message: /too much work/ });
 });
 
-test.serial('searches share a compiled pattern, and pay the same whatever earlier ones have left in it', (t) => {
+test.serial('searches share a compiled pattern, and pay the same whatever earlier ones have left in it', async (t) => {
   const { compile } = RE2JS;
   let compilations = 0;
   stubMethod(t, RE2JS, 'compile', (...args) => {
@@ -281,7 +281,7 @@ test.serial('searches share a compiled pattern, and pay the same whatever earlie
     t.is(stepsOf(source, first), cold);
     t.is(compilations - before, 1);
   });
-  fc.assert(property, { numRuns: 30 });
+  await fc.assert(property, { numRuns: 30 });
   const [one, other] = ['$.a[?(@.b > 1)]', '$.a[?(@.b > 1)]'].map((text) => new Path(Buffer.from(text)).steps);
   t.is(one, other);
 });

@@ -1,14 +1,14 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { inOrder } from '../../../../../server/types/set/member-set.js';
 
-test('a small set of 64-bit integers is sorted in ascending order', (t) => {
+test('a small set of 64-bit integers is sorted in ascending order', async (t) => {
   const integers = fc.uniqueArray(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), { maxLength: 50 });
   const run = fc.property(integers, (numbers) => {
     const ascending = numbers.toSorted((a, b) => (a < b ? -1 : 1));
     t.deepEqual(inOrder(numbers.map(String)), ascending.map(String));
   });
-  t.notThrows(() => fc.assert(run));
+  await t.notThrowsAsync(fc.assert(run));
 });
 
 test('sets with non-integers or more than 512 members keep their order', (t) => {

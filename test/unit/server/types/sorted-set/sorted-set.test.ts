@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { runToCompletion } from '../../../../../cluster/collections/key-command.js';
 import { NO_DOTS, RollbackLog } from '../../../../../cluster/collections/rollback-log.js';
 import type { Dot } from '../../../../../cluster/versioning/object.js';
@@ -23,7 +23,7 @@ function filled(): SortedSet {
   return members;
 }
 
-test('ranks, scores and members agree after any changes', (t) => {
+test('ranks, scores and members agree after any changes', async (t) => {
   const run = fc.property(fc.array(change, { maxLength: 60 }), fc.boolean(), (changes, isRankedFirst) => {
     const members = filled();
     if (isRankedFirst) members.at(0);
@@ -56,7 +56,7 @@ test('ranks, scores and members agree after any changes', (t) => {
     }
     t.is(members.countBefore({ score: 10, name: '' }), expected.filter(({ score }) => score < 10).length);
   });
-  t.notThrows(() => fc.assert(run, { numRuns: byMode(5, 20) }));
+  await t.notThrowsAsync(fc.assert(run, { numRuns: byMode(5, 20) }));
 });
 
 test('a sorted set that has built its rank index is serialised in rank order', (t) => {

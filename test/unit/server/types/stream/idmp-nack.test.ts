@@ -4,7 +4,7 @@
  */
 
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { runToCompletion } from '../../../../../cluster/collections/key-command.js';
 import { NO_DOTS, RollbackLog } from '../../../../../cluster/collections/rollback-log.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
@@ -155,8 +155,8 @@ const operation = fc.record({
   consumer: fc.constantFrom('a', 'b', ''),
 });
 
-test('pending entries list released ones first, in release order, then the rest by delivery time', (t) => {
-  fc.assert(
+test('pending entries list released ones first, in release order, then the rest by delivery time', async (t) => {
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 40 }), (operations) => {
       let stream = loadStream([]);
       stream.createGroup('g', IDS[0] as string, undefined);

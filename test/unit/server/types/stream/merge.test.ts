@@ -1,6 +1,6 @@
 /** Tests how concurrent changes to a stream and its groups on two nodes are merged. */
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
 import { byMode } from '../../../../run-mode.js';
 import { meet, Side } from '../../../cluster/collections/partition-side.js';
@@ -86,12 +86,12 @@ test("a group's lag is correct again once it has read the entries of both nodes"
   }
 });
 
-test('a group misses no entry in any interleaving of adds, reads, deletes and merges', (t) => {
+test('a group misses no entry in any interleaving of adds, reads, deletes and merges', async (t) => {
   const step = fc.record({
     side: fc.nat(1),
     what: fc.constantFrom('add', 'add', 'add', 'read', 'read one', 'ack', 'delete', 'meet', 'trim'),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const sides = twoSides('XGROUP create g 0 MKSTREAM');
       const [added, seen, removed] = [new Set<string>(), new Set<string>(), new Set<string>()];

@@ -1,7 +1,7 @@
 /** Tests streams that are stored as one row per element, whose rows reach a node individually. */
 
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { runToCompletion } from '../../../../../cluster/collections/key-command.js';
 import { NO_DOTS, RollbackLog } from '../../../../../cluster/collections/rollback-log.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
@@ -126,14 +126,14 @@ function visibleState(stream: Stream): unknown {
   return { size, length, firstId, lastId, deletedId, added, groups };
 }
 
-test('a stream built incrementally equals one loaded from all its elements at once', (t) => {
+test('a stream built incrementally equals one loaded from all its elements at once', async (t) => {
   const step = fc.record({
     what: fc.constantFrom('add', 'read', 'claim', 'ack', 'delete', 'trim', 'create', 'destroy', 'leave', 'meet'),
     group: fc.constantFrom('g', 'h'),
     consumer: fc.constantFrom('a', 'b'),
     at: fc.nat(5),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 50 }), fc.integer({ min: 1, max: 7 }), (steps, batchSize) => {
       const writing = new RollbackLog({
         ...NO_DOTS,
@@ -192,7 +192,7 @@ test('the cost of adding and trimming an entry does not depend on stream length'
   t.true(longMs < 20 * shortMs, `${shortMs} ms, ${longMs} ms`);
 });
 
-test('an incrementally updated replica finds the same unread entries as a freshly loaded one', (t) => {
+test('an incrementally updated replica finds the same unread entries as a freshly loaded one', async (t) => {
   const step = fc.record({
     adds: fc.nat(3),
     isLate: fc.boolean(),
@@ -224,7 +224,7 @@ test('an incrementally updated replica finds the same unread entries as a freshl
       t.is(newTo(follower), newTo(loadStream(leader.elements(), 'd')));
     }
   });
-  t.notThrows(() => fc.assert(run));
+  await t.notThrowsAsync(fc.assert(run));
 });
 
 test('a group finds a late entry whose writer becomes known only after the stream is loaded completely', (t) => {
