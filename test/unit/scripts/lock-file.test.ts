@@ -19,3 +19,9 @@ test('installing from a git URL pulls in no test-only packages', (t) => {
   );
   t.deepEqual(unused, [], 'these belong in test/package.json');
 });
+
+test('no package is installed under test/, where the compiled tests cannot find it', (t) => {
+  const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8')) as { readonly packages: object };
+  const hidden = Object.keys(packages).filter((path) => path.startsWith('test/node_modules/'));
+  t.deepEqual(hidden, []);
+});
