@@ -13,6 +13,9 @@ const OPTIONS = {
   // RocksDB retains flushed memtables to detect transaction conflicts. That is unnecessary with one transaction at a
   // time.
   maxWriteBufferSizeToMaintain: 1,
+  // Value files take only records, and only in directories with checksums. Blob files keep other large rows, such as
+  // hints, from being rewritten by every compaction.
+  minBlobSize: 2048,
   infoLogLevel: LOG_LEVEL,
   maxLogFileSize: MIB,
 } as const;

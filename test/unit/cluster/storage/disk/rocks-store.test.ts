@@ -32,6 +32,19 @@ test('data survives closing and reopening the RocksDB store', async (t) => {
   await reopened.close();
 });
 
+test('a large row is flushed to a blob file, and a small one is not', async (t) => {
+  const store = await openRocksStore(tempDataDir(t));
+  for (const [bytes, blobFiles] of [
+    [2047, 0],
+    [2048, 1],
+  ]) {
+    await write(store, [{ key: Buffer.from('k'), value: randomBytes(bytes) }]);
+    await store.flush();
+    t.is(readdirSync(store.dir).filter((name) => name.endsWith('.blob')).length, blobFiles);
+  }
+  await store.close();
+});
+
 test('concurrent reads each get their own value, or undefined for a missing key', async (t) => {
   const store = await openRocksStore(tempDataDir(t));
   const keyOf = (i: number): Buffer => Buffer.from(`k${i}`);
