@@ -34,8 +34,8 @@ interface LuaExports {
   readonly memory: WebAssembly.Memory;
   readonly __indirect_function_table: WebAssembly.Table;
   __wasm_call_ctors(): void;
-  stackSave(): number;
-  stackRestore(pointer: number): void;
+  emscripten_stack_get_current(): number;
+  _emscripten_stack_restore(pointer: number): void;
   setThrew(threw: number, value: number): void;
   malloc(bytes: number): number;
   free(pointer: number): void;
@@ -157,10 +157,6 @@ export class LuaMachine {
     env.invoke_vii = (index: number, a: number, b: number) => this.#invoke(index, a, b);
     env._emscripten_throw_longjmp = () => {
       throw Number.POSITIVE_INFINITY;
-    };
-    env.emscripten_memcpy_js = (to: number, from: number, count: number) => {
-      this.bytes.copyWithin(to, from, from + count);
-      return 0;
     };
     env.emscripten_resize_heap = (wanted: number) => (this.#grow(wanted >>> 0, memoryBytesMax) ? 1 : 0);
     env.emscripten_date_now = () => 0;
@@ -336,13 +332,13 @@ export class LuaMachine {
   /** Emscripten's setjmp trampoline, used for protected calls. A thrown number is a longjmp back to here. */
   #invoke(index: number, a: number, b: number): undefined {
     const { lua } = this;
-    const stack = lua.stackSave();
+    const stack = lua.emscripten_stack_get_current();
     const run = this.#invoked.get(index) ?? lua.__indirect_function_table.get(index);
     this.#invoked.set(index, run);
     try {
       run(a, b);
     } catch (error) {
-      lua.stackRestore(stack);
+      lua._emscripten_stack_restore(stack);
       if (typeof error !== 'number') throw error;
       lua.setThrew(1, 0);
     }

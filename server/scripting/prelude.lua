@@ -257,9 +257,8 @@ function tables.insert(...)
   local list, position = ...
   if behind[list] then error('Attempt to modify a readonly table', 0) end
   if select('#', ...) == 3 then
-    -- Inserting moves every index from the position on. A position beyond 32 bits is taken as -2^31.
-    position = tonumber(position) or 0
-    if not (position > -BYTES_MAX and position < 2 ^ 31) then host.takesLong() end
+    -- Inserting moves every index from the position on. The position may be negative.
+    if (tonumber(position) or 0) <= -BYTES_MAX then host.takesLong() end
   end
   return insert(...)
 end

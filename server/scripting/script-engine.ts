@@ -12,8 +12,11 @@ const MEMORY_BYTES_MAX = 256 * 1024 * 1024;
 
 /** An interpreter that has grown beyond this is discarded, because its memory never shrinks. */
 const REUSE_BYTES_MAX = 64 * 1024 * 1024;
-/** Maximum total memory of the spare interpreters, which are used while scripts are paused. */
-const SPARE_BYTES_MAX = 80 * 1024 * 1024;
+/**
+ * Maximum total memory of the spare interpreters, which are used while scripts are paused. Four scripts can be paused,
+ * and a new interpreter has just over 20 MiB.
+ */
+const SPARE_BYTES_MAX = 96 * 1024 * 1024;
 
 /** A paused script. It has exclusive use of its interpreter until it finishes or is dropped. */
 export interface PausedScript {

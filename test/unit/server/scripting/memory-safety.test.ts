@@ -54,6 +54,16 @@ test('unpack refuses or serves every range of extreme bounds', (t) => {
       );
 });
 
+test('positions and counts are clamped to 32 bits', (t) => {
+  const engine = new ScriptEngine();
+  for (const far of ['2^31', '2^40', '1/0']) {
+    t.is(run(engine, `return ('abc'):sub(2, ${far})`), '$2\r\nbc\r\n');
+    t.is(run(engine, `local t = {} table.insert(t, ${far}, 7) return t[2^31 - 1]`), ':7\r\n');
+    t.regex(run(engine, `table.insert({}, -${far}, 7)`), /^-ERR too slow/);
+  }
+  t.is(run(engine, 'local t = {} table.insert(t, 0/0, 7) return t[0]'), ':7\r\n');
+});
+
 test('a variadic function with many parameters can be called without arguments', (t) => {
   const engine = new ScriptEngine();
   const parameters = Array.from({ length: 190 }, (_, at) => `p${at}`).join();

@@ -97,3 +97,17 @@ test('a library never sees stale variables after running in another interpreter'
     t.is(first, ':1\r\n');
   }
 });
+
+test('the interpreters of four paused scripts and a running one are all reused', (t) => {
+  const engine = new ScriptEngine();
+  // The setting stays in the interpreter.
+  const script = scriptOf(`local old = cjson.encode_max_depth() cjson.encode_max_depth(7) ${LOOP} return old`);
+  const runFive = (): string[] => {
+    const outs = Array.from({ length: 5 }, () => new ReplyBuffer(new BufferPool()));
+    const ends = outs.map((out, at) => engine.run(script, [], [], fakeHost(at < 4), out));
+    for (const end of ends) if (typeof end === 'object') while (end.resume() === 'paused');
+    return outs.map((out) => out.takeAll().toString());
+  };
+  t.deepEqual(runFive(), Array(5).fill(':1000\r\n'));
+  t.deepEqual(runFive(), Array(5).fill(':7\r\n'));
+});
