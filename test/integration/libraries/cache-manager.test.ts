@@ -14,10 +14,11 @@ const TTL_MS = 600_000;
 
 function open(t: ExecutionContext, index: number, namespace: string): Cache {
   const store = new KeyvRedis(`redis://127.0.0.1:${cluster.node(index).port}`);
-  const keyv = new Keyv({ store, namespace, useKeyPrefix: false });
+  const keyv = new Keyv({ store, namespace });
   keyv.on('error', (error: Error) => t.fail(error.message));
   t.teardown(() => keyv.disconnect());
-  return createCache({ stores: [keyv], ttl: TTL_MS });
+  // cache-manager runs with Keyv 6, which @keyv/redis requires, but declares the types of Keyv 5.
+  return createCache({ stores: [keyv as unknown as Cache['stores'][number]], ttl: TTL_MS });
 }
 
 test.serial('cache-manager: a value cached through one node is readable through another', async (t) => {

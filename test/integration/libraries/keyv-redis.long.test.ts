@@ -11,7 +11,7 @@ const VICTIM = 2;
 const MANY = 200;
 
 function open(t: ExecutionContext, store: KeyvRedis<unknown>, namespace: string): Keyv {
-  const keyv = new Keyv({ store, namespace, useKeyPrefix: false });
+  const keyv = new Keyv({ store, namespace });
   keyv.on('error', (error: Error) => t.fail(error.message));
   t.teardown(() => keyv.disconnect());
   return keyv;
@@ -48,7 +48,7 @@ for (const { name, store } of KINDS) {
     await Promise.all(keys.map((key, index) => keyv.set(key, index)));
     t.deepEqual(await keyv.getMany(['none', ...keys]), [undefined, ...keys.keys()]);
     const found = new Map<unknown, unknown>();
-    for await (const [key, number] of keyv.iterator?.(undefined) ?? []) found.set(key, number);
+    for await (const [key, number] of keyv.iterator()) found.set(key, number);
     t.deepEqual([...found.keys()].sort(), [...keys].sort());
     t.is(found.get('many:7'), 7);
     await keyv.clear();
@@ -67,7 +67,7 @@ for (const { name, store } of KINDS) {
 }
 
 test.serial('@keyv/redis: batch operations that use a transaction succeed', async (t) => {
-  const keyv = new Keyv({ store: nodeStore(0), namespace: 'batch', useKeyPrefix: false });
+  const keyv = new Keyv({ store: nodeStore(0), namespace: 'batch' });
   t.teardown(() => keyv.disconnect());
   const errors: Error[] = [];
   keyv.on('error', (error: Error) => errors.push(error));
