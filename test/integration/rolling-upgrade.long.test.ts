@@ -1,6 +1,7 @@
 /**
  * A cluster of an earlier release is upgraded to this build under load, one node at a time, as the manual describes.
  */
+import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
@@ -282,6 +283,42 @@ test.serial(
     await waitUntilFinalized({ nodes });
   },
 );
+
+for (const release of [RELEASE_1_1, RELEASE_1_2]) {
+  // The releases have an older RocksDB, which must read the files of this one.
+  test.serial(
+    `until finalization, release ${release.name} reads values of all sizes that this build wrote`,
+    async (t) => {
+      t.timeout(TEST_MS);
+      const old = await programOf(release);
+      const args = ['--protocol-version-max', `${release.protocol}`];
+      const cluster = await TestCluster.start({ nodeCount: 1, program: old, args });
+      t.teardown(() => cluster.close());
+      let node = cluster.node(0);
+      t.teardown(() => node.kill());
+      const values = new Map<string, Buffer>();
+      for (const shutdown of ['stopped', 'killed']) {
+        for (const program of [NODE_PROGRAM, old]) {
+          await withClient(node.port, async (client) => {
+            for (const bytes of [0, 100, 1_900, 2_000, 2_020, 2_040, 2_048, 70_000, 1_000_000]) {
+              const [key, value] = [`key:${values.size}`, randomBytes(bytes)];
+              await client.set(key, value);
+              values.set(key, value);
+            }
+          });
+          if (shutdown === 'killed') await node.kill();
+          else t.is((await node.stop(STOP_MS, () => undefined))?.code, 0, node.logTail());
+          node = new NodeProcess({ ...node.start, program });
+          void node.launch();
+          await node.ready(0, READY_MS);
+          await withClient(node.port, async (client) => {
+            for (const [key, value] of values) t.true((await client.getBuffer(key))?.equals(value), key);
+          });
+        }
+      }
+    },
+  );
+}
 
 async function startOldSite(
   t: ExecutionContext,
