@@ -9,15 +9,16 @@ import { hasKind } from '../../cluster/versioning/encoded.js';
 import { COLLECTION, LARGE } from '../../cluster/versioning/kinds.js';
 import { SWEEPER } from '../../cluster/versioning/merging/row-entries.js';
 import { CHECKSUM, MOMENT } from '../datatypes/sample.js';
+import type { WatchedKey } from '../net/connection/transaction.js';
 import { inspect, readRow } from './key-access.js';
 import { mergedKey } from './merged-key.js';
 import type { Steps } from './program.js';
 import type { Server } from './server.js';
 import { visibleString } from './visible-sibling.js';
-import { VISIBLE } from './watched-state.js';
+import { VISIBLE, watchedState } from './watched-state.js';
 
 /** The state of a key that no replica holds. */
-export const ABSENT_STATE = '';
+const ABSENT_STATE = '';
 
 /**
  * Returns a fingerprint that changes whenever the key's siblings or visibility change. It omits the version vector,
@@ -70,7 +71,7 @@ function* checksumOf(keys: Keys, address: Address): Steps<string> {
 }
 
 /** Whether another site has changed the elements of a large collection since the snapshot. */
-export function* hasRemoteChanges(keys: Keys, address: Address, { checksum }: KeySnapshot): Steps<boolean> {
+function* hasRemoteChanges(keys: Keys, address: Address, { checksum }: KeySnapshot): Steps<boolean> {
   return checksum !== undefined && checksum !== (yield* checksumOf(keys, address));
 }
 
@@ -94,4 +95,21 @@ export function hasNewElements(
   const clock = newest.kind === LARGE ? within.elementsClock(address) : decodeCollection(newest.value).clock;
   // The sweep removes only what clients cannot see.
   return [...clock].some(([actor, counter]) => counter > timestamp && actor !== SWEEPER);
+}
+
+/** Returns 'changed' if any watched key has changed, otherwise 'done'. */
+export function* firstChange(server: Server, keys: Keys, watched: readonly WatchedKey[]): Steps<'changed' | 'done'> {
+  for (const key of watched) {
+    const { number, address } = key;
+    const dbNow = keys.storedDatabase(number);
+    const object = yield* readRow(keys, address.in(dbNow));
+    const now = stateOf(server, address, object, keys.nowMs());
+    const state = watchedState(key, server.node.holdLapses);
+    // A key that was and still is missing is unchanged, even if `SWAPDB` or a reaped tombstone altered its state.
+    const isStillMissing = (dbNow !== address.db || now === ABSENT_STATE) && !isVisible(now) && !isVisible(state);
+    if (now !== state && !isStillMissing) return 'changed';
+    if (hasNewElements(server, keys, address.in(dbNow), object, key)) return 'changed';
+    if (yield* hasRemoteChanges(keys, address.in(dbNow), key)) return 'changed';
+  }
+  return 'done';
 }

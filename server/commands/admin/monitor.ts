@@ -1,6 +1,6 @@
+import { changingSettings } from '../barriers/pipeline-barrier.js';
 import type { Call, CommandRow } from '../command.js';
 import { fail } from '../command-error.js';
-import { changingSettings } from '../ordering/pipeline-barrier.js';
 import { OK, respond } from '../reply.js';
 
 /** A second `MONITOR` on the same connection gets no reply, as in Redis. */

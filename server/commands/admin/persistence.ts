@@ -2,10 +2,10 @@
 
 import { reasonOf } from '../../migration/to-redis/errors.js';
 import { keyword } from '../arguments/words.js';
+import { withBarrier } from '../barriers/pipeline-barrier.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { respondLater } from '../late-replies.js';
-import { withBarrier } from '../ordering/pipeline-barrier.js';
 import { OK, respond, simple } from '../reply.js';
 import { saveDump } from '../saves/save-dump.js';
 

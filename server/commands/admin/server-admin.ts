@@ -1,8 +1,8 @@
 import { sleep } from '../../../cluster/ports/timers.js';
 import { keyword } from '../arguments/words.js';
+import { hasWriteInFlight } from '../checks/writes.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
-import { hasWriteInFlight } from '../dispatch/writes.js';
 import { respond } from '../reply.js';
 import { isNodeScopedFor } from '../scan-scope.js';
 import type { Server } from '../server.js';

@@ -1,6 +1,6 @@
 /** Commands that block until one of their keys has data, such as `BLPOP`. */
 
-import { binaryText, hasSameBytes, partOf } from '../../../cluster/bytes/short-bytes.js';
+import { binaryText, hasSameBytes } from '../../../cluster/bytes/short-bytes.js';
 import { isTransient } from '../../../cluster/failure.js';
 import { COST_MS, expectWork, isLongWork } from '../../../cluster/ports/long-work.js';
 import { sleep, type Timer } from '../../../cluster/ports/timers.js';
@@ -21,22 +21,16 @@ import { parseDouble } from '../../datatypes/parse-double.js';
 import type { Block } from '../../net/connection/client-state.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
 import { checkedTimeout } from '../arguments/words.js';
+import { accessError } from '../checks/access-check.js';
+import { homeErrorOfRequest } from '../checks/home-check.js';
 import { type Call, finish } from '../command.js';
 import { CommandError, fail, UNBLOCKED } from '../command-error.js';
-import { accessError } from '../dispatch/access-check.js';
-import { homeErrorOfRequest } from '../dispatch/home-check.js';
 import { NULL_ARRAY, type Reply } from '../reply.js';
 import type { Server } from '../server.js';
 import { type AttemptResult, attemptOnce, replyOf } from './attempt.js';
 import { type AttemptSpec, BlockingAttempts, sourcesOf } from './blocking-attempts.js';
 
 const PROMPT_MS_MAX = 100;
-
-/**
- * Each connection's last copied arguments. Queue workers repeat the same command, and copying hundreds of keys each
- * time would burden the garbage collector.
- */
-const lastArguments = new WeakMap<ClientConnection, Buffer[]>();
 
 interface BlockingSpec extends AttemptSpec {
   /** 0 blocks indefinitely. */
@@ -51,19 +45,6 @@ export function timeoutOf(argument: Buffer): number {
   const seconds = parseDouble(argument) ?? (/^\d+e\d{3}$/i.test(binaryText(argument)) ? Infinity : undefined);
   if (seconds === undefined) fail('ERR timeout is not a float or out of range');
   return checkedTimeout(Math.ceil(seconds * 1000));
-}
-
-/**
- * Returns a version of the call that is safe to keep while the command waits. The arguments are copied, because they
- * share memory with other clients' requests.
- */
-export function retainCall({ server, connection, caller, job, slot, args }: Call): Call {
-  const last = lastArguments.get(connection);
-  const isRepeated = last?.length === args.length && last.every((arg, at) => hasSameBytes(arg, args[at]));
-  const copies = isRepeated ? last : copiesOf(args);
-  if (args.length > SET_KEYS_MIN) lastArguments.set(connection, copies);
-  slot.args = copies;
-  return { server, connection, caller, job, args: copies, slot };
 }
 
 const lastAddresses = new WeakMap<ClientConnection, { keys: readonly Buffer[]; addresses: readonly Address[] }>();
@@ -82,16 +63,6 @@ export function addressesOf({ connection, job }: Call, keys: readonly Buffer[]):
   const addresses = isSame ? last.addresses : keys.map((key) => job.addressOf(key));
   lastAddresses.set(connection, { keys, addresses });
   return addresses;
-}
-
-function copiesOf(args: readonly Buffer[]): Buffer[] {
-  const memory = Buffer.allocUnsafeSlow(args.reduce((sum, { length }) => sum + length, 0));
-  let end = 0;
-  return args.map((arg) => {
-    memory.set(arg, end);
-    end += arg.length;
-    return partOf(memory, end - arg.length, end);
-  });
 }
 
 /** Serves the command if data is available, and otherwise blocks. The client's later requests queue behind it. */

@@ -1,4 +1,5 @@
 /** Blocking and non-blocking commands that pop from the first non-empty key of several. */
+
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { CollectionType } from '../../../cluster/versioning/collection.js';
@@ -8,8 +9,9 @@ import type { Call, CommandRow, Handler } from '../command.js';
 import { callFunction, type FunctionCall, isEmptyReply, valuesIn } from '../function-call.js';
 import { type Program, runProgram, type Steps } from '../program.js';
 import { NULL_ARRAY } from '../reply.js';
+import { retainCall } from '../retain-call.js';
 import { type Attempt, attemptOnce, ignoreIfWaiting, type TurnAt } from './attempt.js';
-import { addressesOf, attemptOrWait, retainCall, timeoutOf } from './blocking.js';
+import { addressesOf, attemptOrWait, timeoutOf } from './blocking.js';
 
 interface Pop {
   readonly type: CollectionType;

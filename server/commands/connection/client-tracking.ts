@@ -6,9 +6,9 @@ import type { ClientConnection } from '../../net/connection/connection.js';
 import type { TrackerOptions } from '../../net/connection/tracker.js';
 import { ACQUIRE } from '../../protocol/catalog/order-class.js';
 import { integerOf, keyword } from '../arguments/words.js';
+import { areSettingsUnused } from '../barriers/pipeline-barrier.js';
 import { type Call, type CommandRow, catching } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
-import { areSettingsUnused } from '../ordering/pipeline-barrier.js';
 import { binary, OK, respond, setOf } from '../reply.js';
 
 const ONE_REDIRECT = 'ERR A client can only redirect to a single other client';

@@ -8,10 +8,10 @@ import { clientNameError } from '../arguments/client-name.js';
 import { databaseOf } from '../arguments/database-argument.js';
 import { afterAuth, allFrom } from '../arguments/secret-arguments.js';
 import { integerOf, keyword } from '../arguments/words.js';
+import { changingSettings } from '../barriers/pipeline-barrier.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, wrongArity } from '../command-error.js';
 import { MODULES } from '../modules.js';
-import { changingSettings } from '../ordering/pipeline-barrier.js';
 import { OK, respond, simple } from '../reply.js';
 import type { Server } from '../server.js';
 

@@ -21,35 +21,25 @@ import { repliesSynchronously } from '../../protocol/catalog/described-command.j
 import { ACQUIRE, RELEASE } from '../../protocol/catalog/order-class.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { checkKeys } from '../arguments/key-argument.js';
+import { homeErrorOfRequest } from '../checks/home-check.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
 import { CommandError, fail } from '../command-error.js';
-import { homeErrorOfRequest } from '../dispatch/home-check.js';
 import { errorOf } from '../errors.js';
 import { ForwardedJob, type Request } from '../forwarding/forwarded-job.js';
 import type { JobResult } from '../forwarding/job-message.js';
 import { ScriptRecord } from '../forwarding/script-record.js';
+import { keysOf, type TransactionKeys } from '../forwarding/transaction-keys.js';
 import { Gather } from '../gather.js';
-import { readRow } from '../key-access.js';
-import {
-  ABSENT_STATE,
-  hasNewElements,
-  hasRemoteChanges,
-  isVisible,
-  type KeySnapshot,
-  snapshotKey,
-  stateOf,
-} from '../key-state.js';
+import { firstChange, type KeySnapshot, snapshotKey } from '../key-state.js';
 import { expectWorkFor, isLargeJob, transactLarge, UNLOCKED_MAX } from '../large-job.js';
 import { insertLateReplies } from '../late-replies.js';
 import { beginInOrder, isShortWatch } from '../ordering/ordering.js';
-import { type Program, runProgram, type Steps } from '../program.js';
+import { type Program, runProgram } from '../program.js';
 import { afterLookups, outboxSender } from '../pubsub/publish.js';
 import { OK, respond } from '../reply.js';
 import { KeyListings } from '../scripting/key-listings.js';
 import { NEEDS_NO_LOCKS } from '../scripting/script-barriers.js';
 import type { Server } from '../server.js';
-import { watchedState } from '../watched-state.js';
-import { keysOf, type TransactionKeys } from './transaction-keys.js';
 
 const WITHOUT_MULTI = 'ERR EXEC without MULTI';
 const EXEC_ABORT = 'EXECABORT Transaction discarded because of previous errors.';
@@ -328,23 +318,6 @@ const unwatch: Handler = ({ connection, slot }) => {
   connection.unwatch();
   respond(slot, OK);
 };
-
-/** Returns 'changed' if any watched key has changed, otherwise 'done'. */
-export function* firstChange(server: Server, keys: Keys, watched: readonly WatchedKey[]): Steps<Outcome> {
-  for (const key of watched) {
-    const { number, address } = key;
-    const dbNow = keys.storedDatabase(number);
-    const object = yield* readRow(keys, address.in(dbNow));
-    const now = stateOf(server, address, object, keys.nowMs());
-    const state = watchedState(key, server.node.holdLapses);
-    // A key that was and still is missing is unchanged, even if `SWAPDB` or a reaped tombstone altered its state.
-    const isStillMissing = (dbNow !== address.db || now === ABSENT_STATE) && !isVisible(now) && !isVisible(state);
-    if (now !== state && !isStillMissing) return 'changed';
-    if (hasNewElements(server, keys, address.in(dbNow), object, key)) return 'changed';
-    if (yield* hasRemoteChanges(keys, address.in(dbNow), key)) return 'changed';
-  }
-  return 'done';
-}
 
 export const transactionCommands: readonly CommandRow[] = [
   { name: 'multi', summary: 'Start queuing commands for EXEC to run atomically', run: multi },

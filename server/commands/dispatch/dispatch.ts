@@ -15,22 +15,22 @@ import type { Tracker } from '../../net/connection/tracker.js';
 import type { QueuedRequests } from '../../net/connection/transaction.js';
 import type { Command, CommandTable } from '../../protocol/catalog/command-table.js';
 import { ACQUIRE } from '../../protocol/catalog/order-class.js';
+import { hasFullOrder } from '../barriers/full-order.js';
+import { accessError } from '../checks/access-check.js';
+import { homeRefusal } from '../checks/home-check.js';
+import { unconfirmedPatternError } from '../checks/pattern-check.js';
+import { isWrite, WRITING_SCRIPTS } from '../checks/writes.js';
 import type { Call, Handler } from '../command.js';
 import { wrongArity } from '../command-error.js';
 import { failureText } from '../errors.js';
 import { expectWorkFor } from '../large-job.js';
 import { joinsBacklog, joinsOthers } from '../ordering/command-group.js';
-import { hasFullOrder } from '../ordering/full-order.js';
 import { tryAsTransaction } from '../ordering/implicit-transaction.js';
 import { type Start, startInOrder } from '../ordering/ordering.js';
 import { declaresNoWrites } from '../scripting/eval-script.js';
 import type { Server } from '../server.js';
 import { explainMissingCommand } from '../unsupported-features.js';
-import { accessError } from './access-check.js';
-import { homeRefusal } from './home-check.js';
-import { unconfirmedPatternError } from './pattern-check.js';
 import { mayCheckKey, refuseByKey } from './refused-commands.js';
-import { isWrite, WRITING_SCRIPTS } from './writes.js';
 
 /** In the unknown-command error, Redis truncates the command name, and the combined arguments, to this length. */
 const QUOTED_BYTES_MAX = 128;

@@ -8,8 +8,8 @@ import { denialOf } from '../../acl/permission.js';
 import type { CommandTable } from '../../protocol/catalog/command-table.js';
 import { REFUSED_TYPES } from '../../types/refused-types.js';
 import { isKeyAllowed } from '../arguments/key-argument.js';
+import { withBarrier } from '../barriers/pipeline-barrier.js';
 import { type Call, refuse } from '../command.js';
-import { withBarrier } from '../ordering/pipeline-barrier.js';
 import { visibleType } from '../visible-sibling.js';
 
 /** Whether the unknown command is of such a type, and its client could ask right now whether the key exists. */

@@ -4,9 +4,9 @@ import { parseLinkAddress } from '../../config/option-groups/sites.js';
 import type { Block } from '../../net/connection/client-state.js';
 import type { ArgumentRow } from '../../protocol/catalog/described-command.js';
 import { integerOf, keyword, timeoutMsOf } from '../arguments/words.js';
+import { withBarrier } from '../barriers/pipeline-barrier.js';
 import { type Call, finish, type Handler } from '../command.js';
 import { CommandError, fail, SYNTAX_ERROR, UNBLOCKED, wrongArity } from '../command-error.js';
-import { withBarrier } from '../ordering/pipeline-barrier.js';
 import { OK, type Reply, respond } from '../reply.js';
 
 /** The reply of `DYNAMO LINK STATUS`, as JSON. */

@@ -1,7 +1,7 @@
 import { keyword } from '../arguments/words.js';
+import { changingSettings } from '../barriers/pipeline-barrier.js';
 import type { Handler } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
-import { changingSettings } from '../ordering/pipeline-barrier.js';
 import { OK, respond } from '../reply.js';
 
 const MODES = ['locks', 'full'] as const;

@@ -8,9 +8,9 @@ import type { RoutesReply, ScriptTraits } from '../../client/ioredis/routes.js';
 import { usesOnlyDeclaredKeys } from '../../scripting/declared-keys.js';
 import { parseScriptShebang } from '../../scripting/shebang.js';
 import { keyword } from '../arguments/words.js';
+import { hasFullOrder } from '../barriers/full-order.js';
 import type { Call, CommandRow } from '../command.js';
 import { fail } from '../command-error.js';
-import { hasFullOrder } from '../ordering/full-order.js';
 import type { Server } from '../server.js';
 
 const SCRIPTS_MAX = 64;

@@ -18,15 +18,15 @@ import type { Outgoing, WatchedKey } from '../../net/connection/transaction.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { sha1 } from '../../scripting/host-functions.js';
 import { CommandError } from '../command-error.js';
-import { firstChange } from '../connection/multi-exec-watch.js';
-import { keysOf } from '../connection/transaction-keys.js';
 import { functionOf } from '../functions.js';
+import { firstChange } from '../key-state.js';
 import { runProgram } from '../program.js';
 import type { Server } from '../server.js';
 import type { Request } from './forwarded-job.js';
 import { isPortable, JobForwarding, mayTakeLong } from './job-forwarding.js';
 import { JOB, type JobResult, type PortableJob, RESULT } from './job-message.js';
 import { RemoteCaller, type RequestsRun, runRequests } from './run-requests.js';
+import { keysOf } from './transaction-keys.js';
 
 class ReceivedJob implements ReceivedProgram, RequestsRun {
   readonly wanted: readonly WantedKey[];

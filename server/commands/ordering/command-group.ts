@@ -12,10 +12,10 @@ import { JOINED_COMMANDS_MAX } from '../../net/connection/limits.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import { ACQUIRE, RELEASE } from '../../protocol/catalog/order-class.js';
 import { passesSearches } from '../../search/commands/connection-searches.js';
+import { hasFullOrder, locksInFullOrder } from '../barriers/full-order.js';
 import type { Call } from '../command.js';
 import { ForwardedJob, type Request } from '../forwarding/forwarded-job.js';
 import { isPortable, isScript, mayTakeLong } from '../forwarding/job-forwarding.js';
-import { hasFullOrder, locksInFullOrder } from './full-order.js';
 import { type Admitted, runJoined } from './joined-commands.js';
 import { delay, delayableKeys, type Start, usesOtherDatabase } from './ordering.js';
 

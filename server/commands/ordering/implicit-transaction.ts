@@ -11,11 +11,11 @@ import type { Failure } from '../../../cluster/failure.js';
 import { ReplySlot } from '../../net/connection/reply-queue.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import { keyPositions, repliesSynchronously } from '../../protocol/catalog/described-command.js';
-import { retainCall } from '../blocking/blocking.js';
+import { hasFullOrder, locksInFullOrder } from '../barriers/full-order.js';
 import type { Call, Handler } from '../command.js';
 import { replyIfFailed } from '../errors.js';
 import { isLargeJob, transactLarge } from '../large-job.js';
-import { hasFullOrder, locksInFullOrder } from './full-order.js';
+import { retainCall } from '../retain-call.js';
 
 const MULTI_REQUEST_WRITES: readonly string[] = ['mset', 'del', 'unlink', 'sort'];
 /** These are flagged as writes, but only read unless they have a destination key. */

@@ -13,10 +13,10 @@ import { keyPositions } from '../../protocol/catalog/described-command.js';
 import { ACQUIRE, type OrderClass, RELEASE } from '../../protocol/catalog/order-class.js';
 import { usesOnlyDeclaredKeys } from '../../scripting/declared-keys.js';
 import { passesSearches } from '../../search/commands/connection-searches.js';
+import { hasFullOrder } from '../barriers/full-order.js';
 import type { Call } from '../command.js';
 import { isPortable, isScript } from '../forwarding/job-forwarding.js';
 import { knownScriptOf } from '../scripting/eval-script.js';
-import { hasFullOrder } from './full-order.js';
 
 /**
  * Commands without keys that wait for no others. Most use neither data nor state that a delayed command needs. `EXEC`,

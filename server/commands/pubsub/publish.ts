@@ -1,8 +1,8 @@
 import type { Failure } from '../../../cluster/failure.js';
 import type { Audience, ChannelKind } from '../../../cluster/services/pubsub/topics.js';
 import type { Outgoing } from '../../net/connection/transaction.js';
+import { hasFullOrder } from '../barriers/full-order.js';
 import type { Call, CommandRow, Handler } from '../command.js';
-import { hasFullOrder } from '../ordering/full-order.js';
 import { respond } from '../reply.js';
 import { respondWithCounts } from './shard-counts.js';
 

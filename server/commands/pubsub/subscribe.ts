@@ -3,8 +3,8 @@ import { AFTER_ALL } from '../../net/connection/command-order.js';
 import type { ReplySlot } from '../../net/connection/reply-queue.js';
 import type { Subscriptions } from '../../net/connection/subscriptions.js';
 import { ACQUIRE, RELEASE } from '../../protocol/catalog/order-class.js';
+import { hasFullOrder } from '../barriers/full-order.js';
 import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
-import { hasFullOrder } from '../ordering/full-order.js';
 
 /** The subscribe or unsubscribe confirmation for one channel or pattern. */
 interface Confirmation {

@@ -1,8 +1,8 @@
 /** `FT.CREATE` and `FT._LIST`. */
 
+import { withBarrier } from '../../commands/barriers/pipeline-barrier.js';
 import type { Call, CommandRow, Handler } from '../../commands/command.js';
 import { fail } from '../../commands/command-error.js';
-import { withBarrier } from '../../commands/ordering/pipeline-barrier.js';
 import { OK, type Reply, setOf } from '../../commands/reply.js';
 import { parseDefinition } from '../definition/parse-definition.js';
 import { INDEX_EXISTS } from '../registry/index-registry.js';

@@ -3,10 +3,10 @@
 import type { Failure } from '../../../cluster/failure.js';
 import { endOfTick } from '../../../cluster/ports/timers.js';
 import { CombinedOutcome } from '../../../cluster/quorum/outcome.js';
+import { withBarrier } from '../../commands/barriers/pipeline-barrier.js';
 import type { Call, CommandRow } from '../../commands/command.js';
 import { fail, wrongArity } from '../../commands/command-error.js';
 import { DELETE } from '../../commands/key-access.js';
-import { withBarrier } from '../../commands/ordering/pipeline-barrier.js';
 import { binary, OK, type Reply } from '../../commands/reply.js';
 import { KEYS_PER_BATCH } from '../../net/connection/limits.js';
 import { ArgumentCursor } from '../definition/argument-cursor.js';

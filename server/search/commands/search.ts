@@ -1,8 +1,8 @@
 /** `FT.SEARCH`. It sees the earlier writes of its connection, and none of the later ones. */
 
+import { hasFullOrder } from '../../commands/barriers/full-order.js';
 import { type Call, type CommandRow, finish, type Handler } from '../../commands/command.js';
 import { CommandError, fail } from '../../commands/command-error.js';
-import { hasFullOrder } from '../../commands/ordering/full-order.js';
 import { ACQUIRE, RELEASE } from '../../protocol/catalog/order-class.js';
 import type { SizedResult } from '../coordination/coordinator.js';
 import { CANCELLED } from '../feed/work-scheduler.js';

@@ -1,13 +1,15 @@
 /** `LMOVE`, `RPOPLPUSH` and their blocking variants. Each is atomic across both lists. */
+
 import type { Keys } from '../../../../cluster/executor/keys.js';
 import { checkKey } from '../../../commands/arguments/key-argument.js';
 import { keyword } from '../../../commands/arguments/words.js';
 import { type Attempt, attemptOnce, ignoreIfWaiting, type TurnAt } from '../../../commands/blocking/attempt.js';
-import { attemptOrWait, retainCall, timeoutOf } from '../../../commands/blocking/blocking.js';
+import { attemptOrWait, timeoutOf } from '../../../commands/blocking/blocking.js';
 import type { Call, CommandRow, Handler } from '../../../commands/command.js';
 import { CommandError, caught, fail, SYNTAX_ERROR } from '../../../commands/command-error.js';
 import { bulkIn, callNow, isEmptyReply } from '../../../commands/function-call.js';
 import { writeReply } from '../../../commands/reply.js';
+import { retainCall } from '../../../commands/retain-call.js';
 import { namedFunction } from '../../../datatypes/key-function.js';
 import type { KeyFunction } from '../../../datatypes/key-type.js';
 import { LIST, type List } from '../list.js';

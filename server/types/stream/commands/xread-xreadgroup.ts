@@ -16,7 +16,7 @@ import {
   isNotNext,
   type TurnAt,
 } from '../../../commands/blocking/attempt.js';
-import { addressesOf, attemptOrWait, retainCall } from '../../../commands/blocking/blocking.js';
+import { addressesOf, attemptOrWait } from '../../../commands/blocking/blocking.js';
 import type { AttemptSpec } from '../../../commands/blocking/blocking-attempts.js';
 import { type Call, type CommandRow, finish } from '../../../commands/command.js';
 import { CommandError } from '../../../commands/command-error.js';
@@ -31,6 +31,7 @@ import {
 } from '../../../commands/function-call.js';
 import type { Steps } from '../../../commands/program.js';
 import { NULL_ARRAY } from '../../../commands/reply.js';
+import { retainCall } from '../../../commands/retain-call.js';
 import { namedFunction } from '../../../datatypes/key-function.js';
 import type { KeyFunction } from '../../../datatypes/key-type.js';
 import { STREAM, type Stream } from '../stream.js';

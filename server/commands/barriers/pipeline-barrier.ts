@@ -1,6 +1,6 @@
 import { ACQUIRE, RELEASE } from '../../protocol/catalog/order-class.js';
-import { retainCall } from '../blocking/blocking.js';
 import { type Call, catching, type Handler } from '../command.js';
+import { retainCall } from '../retain-call.js';
 import { hasFullOrder } from './full-order.js';
 
 /** Makes a handler wait for the client's earlier commands, unless it may overtake them. Later requests wait for it. */
