@@ -4,6 +4,8 @@ import { PortRegistry } from '../membership/client-ports.js';
 import { KeyspaceAgreement } from '../placement/keyspaces/keyspace-agreement.js';
 import { allowsLeases } from '../quorum/leases/lease-messages.js';
 import { GRANT_MS } from '../quorum/leases/limits.js';
+import { latestStamp } from '../replicated-config/config-state.js';
+import { highestStamp } from '../replicated-config/databases/database-state.js';
 import { Databases } from '../replicated-config/databases/databases.js';
 import { IndexDefinitions } from '../replicated-config/index-definitions.js';
 import { LocalConfig } from '../replicated-config/local-config.js';
@@ -47,6 +49,7 @@ export class SharedState {
     this.following = new ReplicatedConfig(FOLLOWING, shared, stored.following);
     this.strictRules = new ReplicatedConfig(STRICT_RULES, shared, stored.strictRules);
     this.#registerQueries(queries);
+    base.gossip?.refuseAdoptionWhile(() => this.#isOwn());
     peers.onAdded((peer) => {
       peer.onReachableChange((reachable) => {
         if (reachable) this.databases.greet(peer);
@@ -63,6 +66,17 @@ export class SharedState {
     void this.configuredUsers.syncFrom(peer);
     void this.following.syncFrom(peer);
     void this.strictRules.syncFrom(peer);
+  }
+
+  /**
+   * Whether a single node has had a flush, a swap, or a change of indexes, libraries or users. The newest state wins, so
+   * its flush would empty a cluster that it joins. A member that has lost its disk gets this state from its cluster.
+   */
+  #isOwn(): boolean {
+    const { databases, indexes, libraries, users } = this;
+    const configs = [indexes.config, libraries, users];
+    const hasChanged = highestStamp(databases.current) > 0 || configs.some(({ state }) => latestStamp(state) > 0);
+    return hasChanged && !databases.wasGreeted;
   }
 
   #registerQueries(queries: Queries): void {

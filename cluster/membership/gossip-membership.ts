@@ -105,6 +105,11 @@ export class GossipMembership implements ElasticMembership {
     return this.own.state();
   }
 
+  /** This node adopts no other log while `hasOwnState` is true. */
+  refuseAdoptionWhile(hasOwnState: () => boolean): void {
+    this.own.hasOwnState = hasOwnState;
+  }
+
   /** Whether this node is alone and empty, so that it would adopt the log of a cluster. Rejects with `StoreError`. */
   async isFresh(): Promise<boolean> {
     return (await this.own.side()).flags.isFresh;

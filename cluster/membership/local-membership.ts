@@ -46,6 +46,8 @@ export interface InitialMembership {
 export class LocalMembership implements GossipParty {
   readonly world: MembershipWorld;
   readonly audit: Audit;
+  /** Whether this node has replicated state, such as a flush, that would override that of a cluster which it joins. */
+  hasOwnState: () => boolean = () => false;
   readonly #rows: MembershipRows;
   readonly #configured: Member;
   readonly #classes: readonly number[];
@@ -112,7 +114,11 @@ export class LocalMembership implements GossipParty {
 
   async side(): Promise<Side> {
     const { self, view } = this;
-    const isFresh = isAlone(view.history.events, self.id) && !(await this.#rows.holdsKeys()) && !this.#isOffered();
+    const isFresh =
+      isAlone(view.history.events, self.id) &&
+      !(await this.#rows.holdsKeys()) &&
+      !this.hasOwnState() &&
+      !this.#isOffered();
     const { scheme, isTentative } = foundingSchemeOf(view);
     const mustGiveWay = scheme === 'neighbours' && !this.#allowsNeighbours();
     return { id: self.id, flags: { isFresh, scheme, isTentative: isTentative || mustGiveWay }, view };

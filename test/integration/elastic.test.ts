@@ -1,4 +1,5 @@
 /** Nodes join, leave and are replaced under load from stock clients. */
+import { rmSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis } from 'ioredis';
 import { connectedPeers, infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
@@ -7,7 +8,7 @@ import { Primaries } from '../../scripts/verify/chaos/replica-digests.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { ElasticLoad, waitUntilConverged } from './elastic-load.js';
-import { TestCluster } from './processes.js';
+import { dirOf, TestCluster } from './processes.js';
 
 const WORKERS = byMode(4, 12);
 /** Number of write-and-read rounds between two steps of a test. */
@@ -94,6 +95,51 @@ longTest('CLUSTER MEET adds a fresh node to a cluster', async (t) => {
   await verifyLoad(t, cluster, load);
   t.deepEqual(await tokensOf(node.port), [QUARTER, QUARTER, QUARTER, QUARTER]);
 });
+
+test.serial('CLUSTER MEET refuses a node whose flush, swap, indexes, libraries or users would prevail', async (t) => {
+  const cluster = await start(t, 1);
+  const { port } = cluster.node(0);
+  await sendCommand(port, 'FT.CREATE', 'idx', 'PREFIX', '1', 'doc:', 'SCHEMA', 'n', 'NUMERIC');
+  await sendCommand(port, 'HSET', 'doc:1', 'n', '1');
+  for (const command of [
+    ['FLUSHALL'],
+    ['SWAPDB', '0', '1'],
+    ['FT.CREATE', 'idx', 'PREFIX', '1', 'other:', 'SCHEMA', 'n', 'NUMERIC'],
+    ['FUNCTION', 'FLUSH'],
+    ['ACL', 'SETUSER', 'app', 'off'],
+  ]) {
+    const { node, peerPort } = await cluster.startAlone();
+    t.is(await sendCommand(node.port, ...command), 'OK');
+    let reply = '';
+    // Retry, because the handshake can time out on a slow machine.
+    await waitUntil('CLUSTER MEET is decided', TIMEOUT_MS, async () => {
+      reply = await sendCommand(port, 'CLUSTER', 'MEET', '127.0.0.1', `${node.port}`, `${peerPort}`).then(
+        String,
+        String,
+      );
+      return /^OK$|different clusters/.test(reply) || reply;
+    });
+    t.regex(reply, /needs an empty directory/, command.join(' '));
+    await node.kill();
+    cluster.forget(node);
+  }
+  t.deepEqual(await sendCommand(port, 'FT.SEARCH', 'idx', '*', 'NOCONTENT'), [1, 'doc:1']);
+});
+
+test.serial(
+  'a first node that has lost its disk returns to its cluster, although it is sent a past flush',
+  async (t) => {
+    const cluster = await start(t, 1);
+    const first = cluster.node(0);
+    const { port } = await cluster.join();
+    await waitUntil('the nodes are connected', TIMEOUT_MS, async () => (await connectedPeers(port)) === 1 || 'no link');
+    t.is(await sendCommand(port, 'FLUSHALL'), 'OK');
+    await first.kill();
+    rmSync(dirOf(first), { recursive: true });
+    await cluster.revive(0);
+    t.is(await connectedPeers(first.port), 1);
+  },
+);
 
 longTest('a join resumes after the joining node, and then a source node, is killed', async (t) => {
   const cluster = await start(t, 3, ['--background-rate-max', '500', '--background-rate-min', '500']);

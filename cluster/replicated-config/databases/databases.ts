@@ -52,6 +52,8 @@ export interface Unswept {
 export class Databases {
   /** A checksum of the state, equal on nodes that are in sync. */
   stamp = 0;
+  /** Whether another node has sent its state, as each member does first on a new link. */
+  wasGreeted = false;
   readonly #deps: DatabasesDependencies;
   readonly #state: ReplicatedState<DatabaseState>;
   #swept: readonly number[];
@@ -181,6 +183,7 @@ export class Databases {
       answer(Buffer.alloc(0));
       return;
     }
+    this.wasGreeted = true;
     this.#state.merge(request.state, from);
     if (request.when === IMMEDIATELY || this.#state.stored === this.#state.current) {
       answer(this.#response(ACCEPTED));
