@@ -153,6 +153,7 @@ export const SHORT_FORMS = {
     'an index survives a clean restart, is rebuilt after *',
   ],
   'simulation/server/search/coordination': ['a paused replica is replaced *', 'a search needs a quorum *'],
+  'simulation/server/search/keyspace-changes': ['every node finds *', '* a rolling restart lowers N'],
   'simulation/server/search/run': ['searches agree with the pure evaluator, *'],
   'simulation/server/shard-channels/costs': ['a reply channel * on 12 nodes', 'a script counts *'],
   'simulation/server/shard-channels/run': ['* during: restart', '* during: link loss', '* during: upgrade'],

@@ -17,8 +17,8 @@ import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
-import { keyspaceDifference, keyspaceText, replicationFactorsIn, writeZonesIn } from './keyspace-text.js';
-import type { KeyspaceRow } from './keyspaces.js';
+import { keyspaceDifference, keyspacesIn, keyspaceText, replicationFactorsIn, writeZonesIn } from './keyspace-text.js';
+import type { KeyspaceRow, Keyspaces, Quorums } from './keyspaces.js';
 import { KEYSPACE_DIFFERENCE_CHARS_MAX } from './limits.js';
 
 const SAME = 1;
@@ -27,10 +27,13 @@ const OTHER = 2;
 const TEXT_BYTES_MAX = 256 * 1024;
 
 export class KeyspaceAgreement {
+  /** Called when a peer whose keyspaces differed from this node's reports keyspaces again. */
+  onReplaced: (id: NodeId, before: Keyspaces<Quorums>) => void = () => undefined;
   readonly #log: Log;
   readonly #text: string;
   readonly #digest: Buffer;
   readonly #differences = new Map<NodeId, string>();
+  readonly #differing = new Map<NodeId, Keyspaces<Quorums> | undefined>();
   readonly #ns = new Map<NodeId, readonly number[]>();
   readonly #writeZones = new Map<NodeId, number>();
 
@@ -43,6 +46,11 @@ export class KeyspaceAgreement {
   /** The peers whose last reported keyspaces differ from this node's, each with a description of the difference. */
   differences(): ReadonlyMap<NodeId, string> {
     return this.#differences;
+  }
+
+  /** The keyspaces that the peer has last reported, unless they are those of this node. */
+  differingKeyspacesOf(id: NodeId): Keyspaces<Quorums> | undefined {
+    return this.#differing.get(id);
   }
 
   /** Whether the peer is known to have no keyspace with this N. */
@@ -67,6 +75,9 @@ export class KeyspaceAgreement {
     while (reply === 'timeout') reply = await queryPeer(peer, QUERY_KIND.keyspaces, this.#digest);
     if (typeof reply === 'string' || reply.length === 0) return;
     const text = reply.readUInt8(0) === SAME ? this.#text : reply.toString('latin1', 1, TEXT_BYTES_MAX);
+    const before = this.#differing.get(peer.id);
+    this.#differing.set(peer.id, text === this.#text ? undefined : keyspacesIn(text));
+    if (before !== undefined) this.onReplaced(peer.id, before);
     this.#ns.set(peer.id, replicationFactorsIn(text));
     this.#writeZones.set(peer.id, writeZonesIn(text));
     this.#record(peer, keyspaceDifference(this.#text, text));

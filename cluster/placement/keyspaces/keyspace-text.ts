@@ -9,7 +9,7 @@
  * A later version may append settings to a line. To a node that does not know them, the lines differ, which is correct.
  */
 
-import type { KeyspaceRow } from './keyspaces.js';
+import { type KeyspaceRow, Keyspaces, type Quorums } from './keyspaces.js';
 
 /** The settings that the text omits, so that earlier releases produce the same text. */
 const OMITTED_DEFAULTS = [
@@ -18,6 +18,7 @@ const OMITTED_DEFAULTS = [
   ['link=', 'yes'],
 ];
 const LINE = /^("(?:[^"\\]|\\.)*") (.*)$/;
+const QUORUMS = /^n=(\d+) r=(\d+) w=(\d+) /;
 
 /** Serializes all settings of all keyspaces. */
 export function keyspaceText(rows: readonly KeyspaceRow[]): string {
@@ -53,6 +54,25 @@ export function keyspaceDifference(here: string, there: string): string {
 /** The N of each keyspace in a text, which may be anything. */
 export function replicationFactorsIn(text: string): number[] {
   return [...settingsByPrefix(text).values()].map((settings) => Number(/^n=(\d+)/.exec(settings)?.[1]));
+}
+
+/** The keyspaces in a text, which may be anything. Undefined if it lacks the default keyspace. */
+export function keyspacesIn(text: string): Keyspaces<Quorums> | undefined {
+  const rows = [...settingsByPrefix(text)].flatMap(([quoted, settings]): Quorums[] => {
+    const [prefix, quorums] = [unquoted(quoted), QUORUMS.exec(settings)];
+    if (prefix === undefined || quorums === null) return [];
+    const [n, r, w] = quorums.slice(1).map(Number);
+    return [{ prefix, n, r, w, strict: settings.includes(' strict=yes') }];
+  });
+  return rows.some(({ prefix }) => prefix === '') ? new Keyspaces<Quorums>(rows) : undefined;
+}
+
+function unquoted(quoted: string): string | undefined {
+  try {
+    return JSON.parse(quoted);
+  } catch {
+    return undefined;
+  }
 }
 
 /** The lowest `write-zones` among the keyspaces with W > 1 in a text, which may be anything. */

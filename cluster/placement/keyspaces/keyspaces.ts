@@ -31,16 +31,19 @@ export interface KeyspaceRow {
   readonly hasLeases?: boolean;
 }
 
+/** The settings of a keyspace that decide whether a read meets every acknowledged write. */
+export type Quorums = Pick<KeyspaceRow, 'prefix' | 'n' | 'r' | 'w' | 'strict'>;
+
 /** The configured keyspaces. A small cluster may have fewer replicas than N; the `Placement` says how many. */
-export class Keyspaces {
+export class Keyspaces<Row extends Quorums = KeyspaceRow> {
   /** The distinct values of N across all keyspaces, in ascending order. */
   readonly ns: readonly number[];
-  readonly #rows: readonly KeyspaceRow[];
-  readonly #default: KeyspaceRow;
+  readonly #rows: readonly Row[];
+  readonly #default: Row;
   readonly #onlyDefault: boolean;
 
   /** `rows` must include the default keyspace (prefix ''). */
-  constructor(rows: readonly KeyspaceRow[]) {
+  constructor(rows: readonly NoInfer<Row>[]) {
     this.#rows = rows.toSorted((a, b) => b.prefix.length - a.prefix.length);
     this.ns = [...new Set(rows.map(({ n }) => n))].sort((a, b) => a - b);
     const last = this.#rows[this.#rows.length - 1];
@@ -50,19 +53,19 @@ export class Keyspaces {
   }
 
   /** The keyspace of a key (binary string). */
-  of(key: string): KeyspaceRow {
+  of(key: string): Row {
     if (this.#onlyDefault) return this.#default;
     for (const row of this.#rows) if (key.startsWith(row.prefix)) return row;
     return this.#default;
   }
 
   /** Returns the keyspace of the key that a row belongs to. */
-  ofRow(row: KeyCursor): KeyspaceRow {
+  ofRow(row: KeyCursor): Row {
     return this.#onlyDefault ? this.#default : this.of(ownerKey(row));
   }
 
   /** Longest prefix first, so the default keyspace is last. */
-  rows(): readonly KeyspaceRow[] {
+  rows(): readonly Row[] {
     return this.#rows;
   }
 }

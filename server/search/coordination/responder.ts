@@ -13,6 +13,7 @@ import { parseRequest } from '../query/parse-request.js';
 import type { IndexRegistry } from '../registry/index-registry.js';
 import { SearchError } from '../search-error.js';
 import { Declined, Interruption } from './interruption.js';
+import { QUORUMS_DIFFER } from './keyspace-changes.js';
 import { JOB_IDLE_MS, JOBS_MAX, POLL_MS, type SearchThresholds } from './limits.js';
 import type { LocalSteps } from './local-steps.js';
 import { JOB_ID, RESPONSE, type Response, type ResultOf, STEP_QUERY, STEPS, type StepName } from './messages.js';
@@ -40,7 +41,6 @@ interface Job {
 
 const NOTHING = Buffer.alloc(0);
 const DECLINED: Response = { kind: 'declined', shards: [], error: '' };
-const OTHER_LAYOUT = 'TRYAGAIN the nodes differ in the N of a keyspace that the index overlaps';
 const STEP_NAMES = new Map(Object.entries(STEPS).map(([name, { code }]) => [code, name as StepName]));
 
 export class Responder {
@@ -109,7 +109,7 @@ export class Responder {
     if (registry.get(query.name)?.id !== query.id) await registry.sync();
     const index = registry.get(query.name);
     if (index?.id !== query.id) throw new Declined();
-    if (index.shards.layout !== query.layout) throw new Declined([], OTHER_LAYOUT);
+    if (index.shards.layout !== query.layout) throw new Declined([], QUORUMS_DIFFER);
     const request = query.args.length === 0 ? undefined : parseRequest(index.definition, query.args);
     const result = await steps.run(job.task, { name, index, request, token: query.token, body });
     return piecesOf(name, result, job.id, thresholds.pieceBytes);

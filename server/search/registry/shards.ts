@@ -13,7 +13,7 @@ export class Shards {
   /** One for each N. Only the keyspaces that overlap the index's prefixes count, so the others need no quorum. */
   readonly classes: readonly QuorumClass[];
   readonly count: number;
-  /** Equal on two nodes if they give each key of the index the same shard. */
+  /** Equal on two nodes if they give each key of the index the same shard and the same N. */
   readonly layout: number;
 
   constructor(
@@ -21,15 +21,14 @@ export class Shards {
     prefixes: readonly string[],
     readonly partitionCount: number,
   ) {
-    const inner = keyspaces.rows().filter(({ prefix }) => prefixes.some((outer) => prefix.startsWith(outer)));
-    const starts = [...new Set([...prefixes, ...inner.map(({ prefix }) => prefix)])].sort();
+    const starts = startsOf(prefixes, keyspaces.rows());
     const rows = starts.map((prefix) => keyspaces.of(prefix));
     const ns = [...new Set(rows.map(({ n }) => n))];
     this.classes = ns.map((n) => strictestOf(rows.filter((row) => row.n === n)));
     this.count = ns.length * partitionCount;
     const borders = starts.flatMap((prefix, at) => {
       const outer = starts.findLastIndex((other, before) => before < at && prefix.startsWith(other));
-      return outer >= 0 && rows[outer].n === rows[at].n ? [] : [prefix, ns.indexOf(rows[at].n)];
+      return outer >= 0 && rows[outer].n === rows[at].n ? [] : [prefix, rows[at].n];
     });
     this.layout = createHash('sha256').update(JSON.stringify(borders)).digest().readUInt32LE(0);
   }
@@ -53,6 +52,12 @@ export class Shards {
   classOf(shard: number): QuorumClass {
     return this.classes[Math.floor(shard / this.partitionCount)];
   }
+}
+
+/** An index's prefixes, and those of the keyspaces within them, in order. Its keys change their keyspace only there. */
+export function startsOf(prefixes: readonly string[], rows: readonly Pick<KeyspaceRow, 'prefix'>[]): string[] {
+  const inner = rows.filter(({ prefix }) => prefixes.some((outer) => prefix.startsWith(outer)));
+  return [...new Set([...prefixes, ...inner.map(({ prefix }) => prefix)])].sort();
 }
 
 /** A quorum that suffices for each of these keyspaces, which have the same N. */

@@ -1,6 +1,7 @@
 /** Searches during a rolling restart that changes the keyspaces. */
 import test from 'ava';
 import type { KeyspaceRow } from '../../../../cluster/placement/keyspaces/keyspaces.js';
+import { QUORUMS_DIFFER } from '../../../../server/search/coordination/keyspace-changes.js';
 import { ROW } from '../../fixtures/small-cluster.js';
 import { COUNT, DOCUMENTS, type Scene, totalOf, withIndex } from './scene.js';
 
@@ -34,9 +35,55 @@ for (const [change, before, after] of [
   });
 }
 
-test.serial('a search is complete or fails while a rolling restart changes the N of some documents', async (t) => {
-  const totals = await totalsDuring(undefined, { ...CACHE, prefix: 'doc:1' });
-  const refusal = 'TRYAGAIN the nodes differ in the N of a keyspace that the index overlaps';
-  t.deepEqual([...new Set(totals)].sort(), [DOCUMENTS, refusal]);
-  t.deepEqual(totals.slice(-NODES), Array(NODES).fill(DOCUMENTS));
-});
+const DOCS: KeyspaceRow = { ...DEFAULT, prefix: 'doc:' };
+const SINGLE: KeyspaceRow = { ...DOCS, n: 1, r: 1, w: 1 };
+const WRITES_PER_NODE = 8;
+/** Time for the new replicas to be filled. */
+const SETTLE_US = 5_000_000;
+
+/** Writes through every node after each restart. Resolves to how many documents each search has missed, or its error. */
+async function missesDuring(before: KeyspaceRow, after: KeyspaceRow): Promise<unknown[]> {
+  const misses: unknown[] = [];
+  const play = async ({ stage, machines }: Scene): Promise<void> => {
+    const { cluster } = stage;
+    let documents = DOCUMENTS;
+    const searchThroughAll = async (): Promise<void> => {
+      for (const origin of machines.filter((machine) => cluster.serverOn(machine) !== undefined)) {
+        const total = await totalOf(await stage.connect([origin]), COUNT);
+        misses.push(typeof total === 'number' ? documents - total : total);
+      }
+    };
+    for (const machine of machines) {
+      await cluster.stop(machine);
+      machine.options = { ...machine.options, keyspaces: [after, DEFAULT] };
+      machine.start();
+      await stage.until(() => cluster.serverOn(machine) !== undefined);
+      while (!cluster.isHealthy) await Promise.all([searchThroughAll(), stage.sleep(5_000)]);
+      await stage.sleep(SETTLE_US);
+      for (const origin of machines) {
+        const client = await stage.connect([origin]);
+        for (let left = WRITES_PER_NODE; left > 0; left--) {
+          const { error } = await client.call('HSET', `doc:${documents}`, 'state', 'new');
+          if (error === undefined) documents++;
+          else if (!error.includes('nothing was written')) misses.push(error);
+        }
+      }
+      await searchThroughAll();
+    }
+  };
+  await withIndex(3, play, { isElastic: true, keyspace: DEFAULT, cacheKeyspace: before });
+  return misses;
+}
+
+for (const [change, before, after] of [
+  ['raises N', SINGLE, DOCS],
+  ['lowers N', DOCS, SINGLE],
+  ['changes the N of some documents', CACHE, { ...SINGLE, prefix: 'doc:6' }],
+  ['lowers W and raises R', { ...DOCS, r: 1, w: 3 }, DOCS],
+] as const) {
+  test.serial(`a search is complete or fails while a rolling restart ${change}`, async (t) => {
+    const misses = await missesDuring(before, after);
+    t.deepEqual([...new Set(misses)].sort(), [0, QUORUMS_DIFFER]);
+    t.deepEqual(misses.slice(-3), [0, 0, 0]);
+  });
+}
