@@ -23,6 +23,7 @@ import { loadConfigState } from './replicated-config/config-row.js';
 import type { ConfigState } from './replicated-config/config-state.js';
 import type { StoredDatabases } from './replicated-config/databases/database-message.js';
 import { loadDatabases } from './replicated-config/databases/database-row.js';
+import { storesOverridingState } from './replicated-config/overriding-state.js';
 import type { NodeId } from './ring/ring.js';
 import type { Partition } from './ring/slots.js';
 import { loadSiteState } from './sites/registry.js';
@@ -99,7 +100,7 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
       () => upgrade.versionMin,
     );
   };
-  const membership = await membershipOf(machine, store, options, upgrade, wireAs, contacted);
+  const membership = await membershipOf(machine, store, options, upgrade, wireAs, contacted, isFirstStart);
   const { self } = membership;
   // A node that has just reached its seed need not wait for nodes that are down.
   const peers = membership.nodes().filter(({ id }) => id !== self.id && (contacted.size === 0 || contacted.has(id)));
@@ -215,6 +216,7 @@ async function membershipOf(
   upgrade: Upgrade,
   wireAs: WireAs,
   contacted: Set<NodeId>,
+  isFirstStart: boolean,
 ): Promise<Membership> {
   const { membership } = options;
   if (!('founders' in membership)) {
@@ -228,6 +230,7 @@ async function membershipOf(
   return openMembership(world, store, plan, {
     classes: options.keyspaces.map(({ n }) => n),
     allowsNeighbours: () => upgrade.mayHave('neighbours'),
+    storesOwnState: async () => !isFirstStart && storesOverridingState(store, world.log),
     contact: async (...target) => {
       const node = await contact(...target);
       if (typeof node !== 'string') contacted.add(node.id);

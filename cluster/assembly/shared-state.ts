@@ -4,11 +4,10 @@ import { PortRegistry } from '../membership/client-ports.js';
 import { KeyspaceAgreement } from '../placement/keyspaces/keyspace-agreement.js';
 import { allowsLeases } from '../quorum/leases/lease-messages.js';
 import { GRANT_MS } from '../quorum/leases/limits.js';
-import { latestStamp } from '../replicated-config/config-state.js';
-import { highestStamp } from '../replicated-config/databases/database-state.js';
 import { Databases } from '../replicated-config/databases/databases.js';
 import { IndexDefinitions } from '../replicated-config/index-definitions.js';
 import { LocalConfig } from '../replicated-config/local-config.js';
+import { isOverriding } from '../replicated-config/overriding-state.js';
 import { FOLLOWING, LIBRARIES, ReplicatedConfig, STRICT_RULES, USERS } from '../replicated-config/replicated-config.js';
 import { ScriptRegistry } from '../replicated-config/script-registry.js';
 import type { Peer } from '../wire/peer.js';
@@ -68,15 +67,12 @@ export class SharedState {
     void this.strictRules.syncFrom(peer);
   }
 
-  /**
-   * Whether a single node has had a flush, a swap, or a change of indexes, libraries or users. The newest state wins, so
-   * its flush would empty a cluster that it joins. A member that has lost its disk gets this state from its cluster.
-   */
+  /** A member that has lost its disk, and has started alone, gets its cluster's state before it adopts the log. */
   #isOwn(): boolean {
     const { databases, indexes, libraries, users } = this;
-    const configs = [indexes.config, libraries, users];
-    const hasChanged = highestStamp(databases.current) > 0 || configs.some(({ state }) => latestStamp(state) > 0);
-    return hasChanged && !databases.wasGreeted;
+    return (
+      !databases.wasGreeted && isOverriding(databases.current, [indexes.config.state, libraries.state, users.state])
+    );
   }
 
   #registerQueries(queries: Queries): void {

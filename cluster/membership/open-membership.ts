@@ -9,7 +9,7 @@ import { THIS_NODE } from './audit.js';
 import { type BootstrapResult, bootstrapFromFounders, bootstrapFromSeeds } from './bootstrap.js';
 import { ClusterView } from './cluster-view.js';
 import type { MembershipEvent } from './event.js';
-import { foundingEvents, replacesFounders } from './founding.js';
+import { foundingEvents, isAlone, replacesFounders } from './founding.js';
 import { foundingSchemeOf } from './founding-scheme.js';
 import { GossipMembership } from './gossip-membership.js';
 import type { Contact } from './links.js';
@@ -20,6 +20,10 @@ import { foundersIdOf } from './membership-log.js';
 import { MembershipRows, type MembershipWrite, type StoredMembership } from './membership-rows.js';
 import { DIR_ID_BYTES, emptyBitmaps, type Ownership } from './ownership.js';
 import type { MembershipPlan } from './plan.js';
+
+const OWN_STATE =
+  'the data directory has the flushes, swaps, indexes, libraries or users of a single node, which would override those of the cluster; ' +
+  'a node must join with an empty directory (to grow a single node into a cluster, start the other nodes with this one as their seed)';
 
 /** The cluster view, this node's id, and whether it still has to join. */
 interface InitialState extends BootstrapResult {
@@ -32,13 +36,15 @@ export interface MembershipDependencies {
   readonly contact: Contact;
   /** False while the cluster is known to admit nodes that lack neighbour placement. */
   readonly allowsNeighbours: () => boolean;
+  /** Whether the directory has replicated state, such as a flush, that would override that of a cluster. */
+  readonly storesOwnState: () => Promise<boolean>;
 }
 
 /**
  * Opens the membership on `store`. A node with seeds and an empty data directory waits here until a seed responds.
  * Rejects with `StoreError` if:
  * - the store fails or was written by a later version;
- * - the directory holds keys but belongs to no cluster;
+ * - the directory holds keys but belongs to no cluster, or would bring a single node's flush into one;
  * - its node is running elsewhere, has left or was forgotten;
  * - the seeds do not know the node to be replaced.
  */
@@ -119,9 +125,14 @@ async function loadInitialState(
           '(to grow a single node into a cluster, start the other nodes with this one as their seed)',
       );
     }
+    if (await deps.storesOwnState()) throw new StoreError(OWN_STATE);
     return join(world, rows, directory, plan, deps, await bootstrapFromSeeds(world, plan, deps.contact));
   }
   const events = initialEvents(world, stored, plan);
+  const wasAlone = isAlone(stored.events, stored.node ?? plan.self.id);
+  const gainsFounders = wasAlone && events !== stored.events && plan.founders.length > 1;
+  // A node with keys is the one that grows, and its state belongs to them.
+  if (gainsFounders && (await deps.storesOwnState()) && !(await rows.holdsKeys())) throw new StoreError(OWN_STATE);
   const id = events === stored.events ? (stored.node ?? plan.self.id) : plan.self.id;
   const scheme = stored.events.length === 0 ? (plan.scheme ?? 'neighbours') : stored.founding.scheme;
   const view = new ClusterView(plan.partitionCount, events, scheme);

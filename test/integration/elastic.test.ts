@@ -2,13 +2,15 @@
 import { rmSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis } from 'ioredis';
+import { localNode } from '../../scripts/harness/processes/local-nodes.js';
+import { NodeProcess } from '../../scripts/harness/processes/node-process.js';
 import { connectedPeers, infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { pause, waitUntil } from '../../scripts/harness/processes/wait.js';
 import { Primaries } from '../../scripts/verify/chaos/replica-digests.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { ElasticLoad, waitUntilConverged } from './elastic-load.js';
-import { dirOf, TestCluster } from './processes.js';
+import { dirOf, portPairs, READY_MS, TestCluster } from './processes.js';
 
 const WORKERS = byMode(4, 12);
 /** Number of write-and-read rounds between two steps of a test. */
@@ -110,16 +112,7 @@ test.serial('CLUSTER MEET refuses a node whose flush, swap, indexes, libraries o
   ]) {
     const { node, peerPort } = await cluster.startAlone();
     t.is(await sendCommand(node.port, ...command), 'OK');
-    let reply = '';
-    // Retry, because the handshake can time out on a slow machine.
-    await waitUntil('CLUSTER MEET is decided', TIMEOUT_MS, async () => {
-      reply = await sendCommand(port, 'CLUSTER', 'MEET', '127.0.0.1', `${node.port}`, `${peerPort}`).then(
-        String,
-        String,
-      );
-      return /^OK$|different clusters/.test(reply) || reply;
-    });
-    t.regex(reply, /needs an empty directory/, command.join(' '));
+    t.regex(await meet(port, node.port, peerPort), /needs an empty directory/, command.join(' '));
     await node.kill();
     cluster.forget(node);
   }
@@ -127,19 +120,42 @@ test.serial('CLUSTER MEET refuses a node whose flush, swap, indexes, libraries o
 });
 
 test.serial(
-  'a first node that has lost its disk returns to its cluster, although it is sent a past flush',
+  'a member that starts alone on a new disk returns to its cluster, although it is sent a flush',
   async (t) => {
     const cluster = await start(t, 1);
-    const first = cluster.node(0);
-    const { port } = await cluster.join();
+    const { port } = cluster.node(0);
+    const { node, peerPort } = await cluster.startAlone();
+    t.is(await meet(port, node.port, peerPort), 'OK');
     await waitUntil('the nodes are connected', TIMEOUT_MS, async () => (await connectedPeers(port)) === 1 || 'no link');
     t.is(await sendCommand(port, 'FLUSHALL'), 'OK');
-    await first.kill();
-    rmSync(dirOf(first), { recursive: true });
-    await cluster.revive(0);
-    t.is(await connectedPeers(first.port), 1);
+    await node.kill();
+    rmSync(dirOf(node), { recursive: true });
+    await cluster.revive(1);
+    t.is(await connectedPeers(node.port), 1);
   },
 );
+
+test.serial('the directory of a flushed standalone node starts neither with seeds nor as a founder', async (t) => {
+  const cluster = await start(t, 1);
+  const [own, other] = await portPairs(2);
+  const { start: options } = localNode(cluster.dir, own, ARGS);
+  const started = async (args: readonly string[]): Promise<NodeProcess> => {
+    const node = new NodeProcess({ ...options, args: [...args] });
+    t.teardown(() => node.kill());
+    void node.launch();
+    await node.ready(0, READY_MS);
+    return node;
+  };
+  const standalone = await started(options.args.toSpliced(options.args.indexOf('--cluster-secret-file'), 2));
+  t.is(await sendCommand(own.port, 'FLUSHALL'), 'OK');
+  await standalone.kill();
+  const [, seedPort] = /@(\d+)/.exec(String(await sendCommand(cluster.node(0).port, 'CLUSTER', 'NODES'))) ?? [];
+  for (const joining of [
+    ['--peers', ...[own, other].map(({ port, peerPort }) => `127.0.0.1:${port}@${peerPort}`)],
+    ['--seeds', `127.0.0.1:${seedPort}`],
+  ])
+    await t.throwsAsync(started([...options.args, ...joining]), { message: /must join with an empty directory/ });
+});
 
 longTest('a join resumes after the joining node, and then a source node, is killed', async (t) => {
   const cluster = await start(t, 3, ['--background-rate-max', '500', '--background-rate-min', '500']);
@@ -200,6 +216,16 @@ async function start(t: ExecutionContext, nodeCount = 3, args: readonly string[]
   const cluster = await TestCluster.start({ nodeCount, args: [...ARGS, ...args] });
   t.teardown(() => cluster.close());
   return cluster;
+}
+
+/** Resolves to `OK` or the refusal. Retries, because the handshake can time out on a slow machine. */
+async function meet(from: number, port: number, peerPort: number): Promise<string> {
+  let reply = '';
+  await waitUntil('CLUSTER MEET is decided', TIMEOUT_MS, async () => {
+    reply = await sendCommand(from, 'CLUSTER', 'MEET', '127.0.0.1', `${port}`, `${peerPort}`).then(String, String);
+    return /^OK$|different clusters/.test(reply) || reply;
+  });
+  return reply;
 }
 
 /** Starts a load through the first `nodeCount` nodes (all by default). */

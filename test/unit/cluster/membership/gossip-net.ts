@@ -54,7 +54,7 @@ export class GossipNode {
       this.#world(),
       store,
       { ...fullPlan, partitionCount: PARTITIONS },
-      { classes: CLASSES, contact: this.#contact, allowsNeighbours: () => true },
+      { classes: CLASSES, contact: this.#contact, allowsNeighbours: () => true, storesOwnState: async () => false },
     );
     const membership = await this.net.timers.until(opening);
     this.membership = membership;
