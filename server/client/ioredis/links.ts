@@ -157,6 +157,8 @@ export class Links {
       link.isVerified = true;
       link.delayMs = RELINK_MS_MIN;
       client.stream.prependOnceListener('close', onClosed);
+      // The home keeps the process alive, unless the application has called `stream.unref()`.
+      client.stream.unref();
     };
     client.call('dynamo', 'routes', 'link', token).then(verify, verify);
   }

@@ -259,7 +259,12 @@ export class Router implements Transport {
 
   /** Calls `connect` once no link has commands in flight, with the address of a node that is up if one is known. */
   whenDrained(connect: (endpoint: Endpoint | undefined) => void): void {
-    const start = (): void => connect(this.#mayMove ? this.#spare() : undefined);
+    // Until then, nothing else keeps the process alive.
+    const sockets = this.#links.ready().map(({ client }) => client.stream.ref());
+    const start = (): void => {
+      for (const socket of sockets) socket.unref();
+      connect(this.#mayMove ? this.#spare() : undefined);
+    };
     if (this.#replies.isEmpty) start();
     else this.#onDrained.push(start);
   }

@@ -4,7 +4,7 @@ import anyTest, { type TestFn } from 'ava';
 import { sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { pause, waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { URGENT_REFRESH_MS } from '../../../server/client/ioredis/limits.js';
-import { READY_MS, TestCluster } from '../processes.js';
+import { READY_MS, runProgram, TestCluster } from '../processes.js';
 import { connect, directShare, KEYS, keyAt, proxiesFor, untilDirect, VERSIONS } from './clients.js';
 
 const test = (anyTest as TestFn).serial;
@@ -209,6 +209,28 @@ for (const [version, Client] of VERSIONS) {
     t.deepEqual([await client.get(job), await client.llen(queue)], [null, 0]);
   });
 }
+
+test('links keep the process alive while the home is closed, but not after stream.unref()', async (t) => {
+  // One of the two links is closed when its node becomes the home.
+  const targets = await Promise.all(ports.slice(1).map(async (each) => [each, await keyAt(each, 'alive')]));
+  const script = `
+    const { Redis } = require('./dist/helper/ioredis.cjs');
+    const client = new Redis(${port}, '127.0.0.1');
+    setTimeout(() => process.exit(1), ${READY_MS / 2}).unref();
+    (async () => {
+      for (const [port, key] of ${JSON.stringify(targets)}) {
+        const admin = new (require('ioredis'))(port, '127.0.0.1');
+        while (!(await admin.client('LIST')).includes('cmd=strlen')) await client.strlen(key);
+        if (port === ${ports[2]}) await admin.client('PAUSE', 1000, 'WRITE');
+        await admin.quit();
+      }
+      const written = client.set('${targets[1][1]}', 1);
+      client.stream.destroy();
+      console.log(await written, await client.get('${targets[1][1]}'));
+      client.stream.unref();
+    })();`;
+  t.like(await runProgram(process.execPath, ['-e', script]), { code: 0, output: 'OK 1\n' });
+});
 
 test('ioredis 6: all keys reply in the protocol that HELLO has chosen', async (t) => {
   const client = connect(t, VERSIONS[1][1], { port, protocol: 2 });
