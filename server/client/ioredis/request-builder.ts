@@ -8,6 +8,8 @@ export class RequestBuilder {
   /** Whether the application is between `MULTI` and `EXEC`. */
   #isInTransaction = false;
   #isWatching = false;
+  /** `CLIENT CACHING` applies to the next command that is not a `CLIENT` command. */
+  #followsClient = false;
   /** A transaction whose pipeline is still being submitted. */
   #open: Request | undefined;
   /** The last request that depends on a `WATCH` or `MULTI` that was sent separately. */
@@ -30,6 +32,11 @@ export class RequestBuilder {
     return this.#isInTransaction || this.#open !== undefined;
   }
 
+  /** Whether a command of the client's own may precede the application's next one. */
+  get mayInsert(): boolean {
+    return !this.isInTransaction && !this.#followsClient;
+  }
+
   /** Whether commands that have not been sent rely on a `WATCH` or `MULTI` of the home connection. */
   get needsHome(): boolean {
     const last = this.#lastBound;
@@ -39,6 +46,7 @@ export class RequestBuilder {
   /** Call for every command, after `add` if that is called. */
   observe({ name, role }: CommandKind): void {
     if (role === 'state') this.discovery.invalidate();
+    this.#followsClient = name === 'client';
     if (name === 'multi') this.#isInTransaction = true;
     else if (name === 'watch') this.#isWatching = true;
     else if (name === 'unwatch') this.#isWatching &&= this.#isInTransaction;

@@ -88,7 +88,7 @@ export class Router implements Transport {
     const kind = kindOf(command);
     const { options } = this.#client;
     const isInPipeline = pipeline !== undefined && command.pipelineIndex !== 0;
-    const mayAsk = this.#isHomeUp && kind.role !== 'state' && !this.#builder.isInTransaction;
+    const mayAsk = this.#isHomeUp && kind.role !== 'state' && this.#builder.mayInsert;
     if (mayAsk && (!isInPipeline || pipeline === this.#pipeline) && this.discovery.isDue()) this.#ask();
     const isTaken = isInPipeline ? pipeline === this.#pipeline : this.#isActive();
     if (isTaken) {
@@ -315,7 +315,7 @@ export class Router implements Transport {
     this.#scheduler = new Scheduler(this);
     this.#home = new Connection(this.#client, this.#home.endpoint);
     this.#pipeline = undefined;
-    // ioredis never settles the commands that it does not send again.
+    // Before version 6.2, ioredis may never settle the commands that it does not send again.
     if (this.#client.options.autoResendUnfulfilledCommands) this.#replies.detach();
     else this.#replies.release();
     for (const command of waiting.flatMap(({ commands }) => commands)) {

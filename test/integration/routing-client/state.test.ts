@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import anyTest, { type TestFn } from 'ava';
 import { sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { pause, waitUntil } from '../../../scripts/harness/processes/wait.js';
-import { URGENT_REFRESH_MS } from '../../../server/client/ioredis/limits.js';
+import { REFRESH_COMMANDS, URGENT_REFRESH_MS } from '../../../server/client/ioredis/limits.js';
 import { READY_MS, runProgram, TestCluster } from '../processes.js';
 import { connect, directShare, KEYS, keyAt, proxiesFor, untilDirect, VERSIONS } from './clients.js';
 
@@ -188,6 +188,24 @@ for (const [version, Client] of VERSIONS) {
       await Promise.all(KEYS.map((key) => client.incr(key)));
       await pause(URGENT_REFRESH_MS);
     }
+    t.pass();
+  });
+
+  test(`${version}: CLIENT CACHING applies to the application's next command`, async (t) => {
+    const listener = connect(t, Client, { port, protocol: 2 });
+    const invalidated = new Set<string>();
+    listener.on('message', (_, key) => invalidated.add(`${key}`));
+    const id = await listener.client('ID');
+    await listener.subscribe('__redis__:invalidate');
+    const client = connect(t, Client, { port });
+    await client.call('CLIENT', 'TRACKING', 'ON', 'REDIRECT', id, 'OPTIN');
+    // The routes are due within this many reads.
+    await pause(2 * URGENT_REFRESH_MS);
+    const keys = KEYS.slice(0, 2 * REFRESH_COMMANDS).map((key) => `cached${tag}${key}`);
+    for (const key of keys) await Promise.all([client.call('CLIENT', 'CACHING', 'YES'), client.get(key)]);
+    for (const key of keys) await sendCommand(port, 'SET', key, 'new');
+    const missing = () => keys.filter((key) => !invalidated.has(key));
+    await waitUntil('all keys are invalidated', READY_MS, async () => missing().length === 0 || `not ${missing()}`);
     t.pass();
   });
 
