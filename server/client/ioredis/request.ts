@@ -126,7 +126,7 @@ export class Request {
     }
     for (const key of keys) this.#addKey(typeof key === 'string' ? Buffer.from(key) : key, routes);
     this.raise(name === 'set' && has(command, 'nx', 2) ? ACQUIRE : kind.orderClass);
-    if (role === 'script') this.#addScript(command, name, scripts);
+    if (role === 'script') this.#addScript(command, name, routes, scripts);
   }
 
   /** Adds a command that has no effect on the order. */
@@ -153,12 +153,14 @@ export class Request {
   }
 
   /** Messages keep their order only if one node publishes them all. */
-  #addScript(command: Command, name: string, scripts: KnownScripts): void {
+  #addScript(command: Command, name: string, routes: Routes, scripts: KnownScripts): void {
     const traits = scripts.traitsOf(String(command.args[0]), !name.startsWith('evalsha'));
     if (traits === undefined || traits.mayPublish) this.runAloneAtHome();
     else if (traits.usesOnlyDeclaredKeys) return;
     else if (has(command, 'publish', 2) || has(command, 'spublish', 2)) this.runAloneAtHome();
-    else this.raise(BARRIER);
+    else if (routes.areAllLinearizable) this.raise(BARRIER);
+    // Any of its undeclared keys may be one that must stay at home.
+    else this.runAloneAtHome();
   }
 }
 

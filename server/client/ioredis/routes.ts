@@ -35,10 +35,13 @@ export interface RoutesReply {
 }
 
 export class Routes {
+  /** Whether no key's commands must stay on the home connection because of its keyspace. */
+  readonly areAllLinearizable: boolean;
   readonly #partitioner: Partitioner;
   readonly #keyspaces: readonly { readonly prefix: Buffer; readonly leaders: readonly number[] }[];
 
   constructor(readonly reply: RoutesReply) {
+    this.areAllLinearizable = reply.keyspaces.every(({ leaders }) => leaders.length > 0);
     this.#partitioner = new Partitioner(reply.partitions);
     this.#partitioner.setPatterns(reply.patterns);
     this.#keyspaces = reply.keyspaces.map(({ prefix, leaders }) => ({

@@ -113,6 +113,24 @@ for (const [version, Client] of VERSIONS) {
     );
   });
 
+  test(`${version}: a script stays at home if its undeclared keys may have weak quorums`, async (t) => {
+    const { proxies, options } = await proxiesFor(t, ports);
+    const client = connect(t, Client, options);
+    const key = await keyAt(ports[1], `declared${tag}-`);
+    let linked = '';
+    proxies[1].onRequest = (chunk) => {
+      linked += chunk;
+    };
+    // The client learns about both scripts at once.
+    const scripts = ["return redis.call('set', ARGV[1], 1)", "return redis.call('set', KEYS[1], 1)"];
+    const runBoth = async () => {
+      for (const script of scripts) await client.eval(script, 1, key, `weak:undeclared${tag}`);
+    };
+    await waitUntil('a script uses a link', READY_MS, () => runBoth().then(() => linked.includes('KEYS') || 'not yet'));
+    await runBoth();
+    t.notRegex(linked, /ARGV/);
+  });
+
   test(`${version}: a restricted user gets the routes, and one who is denied them asks once`, async (t) => {
     const rules = ['on', '>secret', '~counter*', '+@all', '-@dangerous', '+info'];
     await sendCommand(port, 'ACL', 'SETUSER', `app${tag}`, ...rules);
