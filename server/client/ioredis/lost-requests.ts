@@ -1,4 +1,5 @@
 /** What happens to the requests in flight on a connection that has ended. */
+import type { Command } from 'ioredis';
 import { BARRIER, kindOf, type Rank, type Request, UNORDERED } from './request.js';
 
 /** `dismissed`: the node has said that it ran none of them. */
@@ -69,9 +70,14 @@ function cancel(request: Request): void {
 export function abortRequests(requests: readonly Request[]): void {
   const aborted = requests.filter(({ commands }) => kindOf(commands[0]).role !== 'state');
   for (const command of aborted.flatMap(unansweredOf)) {
-    const fields = { name: 'AbortError', command: { name: command.name, args: command.args } };
+    const fields = { name: 'AbortError', command: { name: command.name, args: loggableArguments(command) } };
     command.reject(Object.assign(new Error('Command aborted due to connection close'), fields));
   }
+}
+
+/** Without passwords, in the versions of ioredis that hide them in their own errors. */
+function loggableArguments({ constructor: Class, name, args }: Command): unknown {
+  return (Class as Partial<typeof Command>).redactSensitiveArgs?.(name, args) ?? args;
 }
 
 function unansweredOf({ commands, unanswered }: Request): Request['commands'] {

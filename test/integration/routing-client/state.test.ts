@@ -250,6 +250,22 @@ test('links keep the process alive while the home is closed, but not after strea
   t.like(await runProgram(process.execPath, ['-e', script]), { code: 0, output: 'OK 1\n' });
 });
 
+test('ioredis 6: the error of an aborted command hides its password', async (t) => {
+  const key = await keyAt(ports[1], 'hidden');
+  const { proxies, options } = await proxiesFor(t, ports);
+  const client = connect(t, VERSIONS[1][1], { ...options, autoResendUnfulfilledCommands: false });
+  await untilDirect(client, ports);
+  const home = await keyAt(port, 'hidden');
+  for (const proxy of proxies) proxy.stall();
+  const earlier = Promise.allSettled([client.get(home), client.get(key)]);
+  const aborted = t.throwsAsync(client.acl('SETUSER', 'hidden', '>secret'));
+  client.stream.destroy();
+  await once(client, 'close');
+  for (const proxy of proxies) proxy.resume();
+  t.like(await aborted, { name: 'AbortError', command: { args: ['SETUSER', 'hidden', '[REDACTED]'] } });
+  await earlier;
+});
+
 test('ioredis 6: all keys reply in the protocol that HELLO has chosen', async (t) => {
   const client = connect(t, VERSIONS[1][1], { port, protocol: 2 });
   await untilDirect(client, ports);
