@@ -54,6 +54,8 @@ export class WallClock implements Clock {
   ) {
     this.#systemOffsetUs = this.#readMachine();
     this.#offsetUs = this.#systemOffsetUs;
+    // The advances before this start may be recent, and a job at another node may have begun before them.
+    if (advancedMs > 0) this.#advances.push({ atUs: this.monotonicUs(), beforeMs: 0 });
   }
 
   /** HOT PATH. */

@@ -38,6 +38,23 @@ for (const [name, setUp, renewal, read] of [
   });
 }
 
+test.serial('a node that restarts after an advance does not miss a key that an earlier job renews', async (t) => {
+  await onHealthyCluster(3, SEED, async (stage) => {
+    const leader = stage.leaderOf('k');
+    const [restarted] = stage.origins.filter((machine) => machine !== leader);
+    await stage.callAt(leader, STRING[0]);
+    const finish = await holdJob(leader, 'k');
+    await advanceTime(stage, DAY_MS);
+    await stage.cluster.stop(restarted);
+    restarted.start();
+    await stage.until(() => stage.cluster.isHealthy);
+    const read = stage.callAt(restarted, ['GET', 'k']);
+    await stage.sleep(SECOND_US / 10);
+    t.deepEqual(await finish(['persist', 'k']), [':1']);
+    t.is((await read).value, 'v');
+  });
+});
+
 for (const [name, setUp, write, event] of [
   ['key', STRING, ['SETNX', 'k', 'w'], 'expired'],
   ['field', hashOf(1), ['HSETNX', 'k', 'f', 'w'], 'hexpired'],
