@@ -119,6 +119,16 @@ export class Session implements Keys, JobClient {
     return this.#reads.evaluatedAtMs || this.#node.world.clock.nowMs();
   }
 
+  /**
+   * HOT PATH. Replaces the time that `nowMs` returns during the callback of a read, and returns the previous one. 0
+   * stands for the clock.
+   */
+  swapReadTime(ms: number): number {
+    const previousMs = this.#reads.evaluatedAtMs;
+    this.#reads.evaluatedAtMs = ms;
+    return previousMs;
+  }
+
   /** Maps a client-visible database number to its stored database, which all other methods expect. */
   storedDatabase(number: number): number {
     return this.routing.databases.stored(number);

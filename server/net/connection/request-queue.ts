@@ -220,7 +220,11 @@ export class RequestQueue implements Schedulable, Receiver, RequestSink, HeldReq
    */
   onReply(slot: ReplySlot): void {
     this.#context.window.leave(slot);
+    // A read replies at the time of its evaluation. The requests that start now may have been sent after that.
+    const { clusterSession } = this.#connection;
+    const readMs = clusterSession.swapReadTime(0);
     this.order.onReply(slot);
+    clusterSession.swapReadTime(readMs);
     if (!this.#awaitsReplies || this.#connection.replies.expectsTooMuch(0.5)) return;
     this.#awaitsReplies = false;
     this.#context.scheduler.defer(this);

@@ -12,7 +12,7 @@ import { ROW } from '../fixtures/small-cluster.js';
 import { stubMethod } from '../fixtures/stub-method.js';
 import type { Machine } from '../world/machine.js';
 import { advanceTime } from './advances.js';
-import type { Command } from './client.js';
+import { type Command, itemsOf, type Reply } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { holdJob } from './held-job.js';
 import type { Stage } from './stage.js';
@@ -387,4 +387,28 @@ test.serial('a plain command that loads a large hash sees its fields and their T
     t.true(stage.advances.length > 0);
     t.is((await stage.callAt(leader, ['HGET', 'k', 'f'])).value, null, `HSETEX has returned ${value}`);
   });
+});
+
+test.serial('a command that waits for a read near a deadline does not run at the time of that read', async (t) => {
+  const play = async (stage: Stage): Promise<void> => {
+    const { machines, network } = stage.cluster.small.cluster;
+    for (const one of machines)
+      for (const other of machines) if (one !== other) network.setDistance(one.host, other.host, 20 * MS);
+    const origin = otherThan(stage, stage.leaderOf('k'));
+    const [reader, observer] = [await stage.connect([origin]), await stage.connect([origin])];
+    const usOf = ({ value }: Reply): number =>
+      itemsOf(value).reduce<number>((sum, part) => sum * 1e6 + Number(part), 0);
+    for (let waitMs = 0; waitMs < 200; waitMs += 10) {
+      await reader.pipeline(SET);
+      await stage.sleep(200 * MS);
+      const read = reader.call('GET', 'k');
+      await stage.sleep(waitMs * MS);
+      const beforeUs = usOf(await observer.call('TIME'));
+      const [, time] = await reader.pipeline([['INFO', 'server'], ['TIME']]);
+      t.true(usOf(time) >= beforeUs, `after ${waitMs} ms`);
+      await read;
+    }
+  };
+  for (const strict of [{}, { strictPrefix: 'k' }])
+    await onHealthyCluster(3, SEED, play, ROW, {}, { hasExactClocks: true, ...strict });
 });
