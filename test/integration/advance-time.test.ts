@@ -1,4 +1,4 @@
-/** Tests `advanceTime` of `server/docs/embedding.md`. Nothing here waits for a result of an advance. */
+/** Tests `advanceTime` of `server/docs/embedding.md`. Nothing here waits for a promised result of an advance. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
@@ -104,9 +104,13 @@ test.serial('keys and fields expire with their events and invalidations, as a mo
     );
     for (const [key, { size, expiring }] of due) if (expiring === 0 || expiring === size) model.delete(key);
     for (const [at, client] of clients.entries()) {
-      t.is(await client.dbsize(), model.size);
       t.deepEqual((await client.scanStream().toArray()).flat().sort(), [...model.keys()].sort());
       t.is(await hoursAhead(nodes[at]), hour);
+      // `DBSIZE` asks one replica, which need not be among those that have acknowledged the deletion of an empty hash.
+      await waitUntil('expired keys leave DBSIZE', READY_MS, async () => {
+        const count = await client.dbsize();
+        return count === model.size || `${count} instead of ${model.size}`;
+      });
     }
     for (const [key, { dueHour, size, expiring }] of model)
       if (size > 0) t.is(await clients[0].hlen(key), dueHour <= hour ? size - expiring : size, key);
