@@ -153,13 +153,16 @@ function writeReceipt(to: FieldWriter, reply: ForwardedReply): void {
     writeReply(to, reply);
 }
 
-/** A large object is returned only if the client's context token is computed from it. */
+/**
+ * A large object is returned only if the client's context token is computed from it, or if the origin may have to
+ * replicate an earlier attempt (`put-request.ts`).
+ */
 function objectToReturn(
   { quorum }: RoutingDependencies,
   change: Update,
   object: ObjectBytes | undefined,
 ): ObjectBytes | undefined {
-  const isNeeded = change.kind === 'set' && change.context !== undefined;
+  const isNeeded = change.kind === 'set' && (change.context !== undefined || change.unlessSeen !== undefined);
   return isNeeded || (object?.length ?? 0) <= quorum.thresholds.replyObjectBytesMax ? object : undefined;
 }
 

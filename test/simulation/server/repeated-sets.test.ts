@@ -10,6 +10,7 @@ import type { Stage } from './stage.js';
 
 const HELD_US = 400_000;
 const STEP_US = 20_000;
+const CUT_OFF_US = 600_000_000;
 
 interface Scene {
   readonly key: string;
@@ -272,3 +273,26 @@ test.serial('an unlock with a token does not reply 0 if the lock was taken again
   };
   await onHealthyCluster(5, SEED, play, { ...ROW, r: 3, w: 1 });
 });
+
+for (const bytes of [10, 5_000]) {
+  test.serial(`a retried SET of ${bytes} bytes is not acknowledged in a zone that is cut off`, async (t) => {
+    const play = async (stage: Stage): Promise<void> => {
+      const { cluster, machines } = stage.cluster.small;
+      const leader = stage.leaderOf('k');
+      const inside = machines.filter((each) => cluster.zoneOf(each) === cluster.zoneOf(leader));
+      const origin = inside.filter((each) => each !== leader)[0];
+      await stage.callAt(origin, ['SET', 'k', 'old']);
+      await stage.sleep(HELD_US);
+      stage.excuses = () => true;
+      for (const { host } of inside) {
+        for (const other of machines.filter((each) => !inside.includes(each))) {
+          cluster.network.drop(host, other.host, CUT_OFF_US);
+          cluster.network.drop(other.host, host, CUT_OFF_US);
+        }
+      }
+      const { error, value } = await stage.callAt(origin, ['SET', 'k', 'x'.repeat(bytes)]);
+      t.regex(`${error ?? value}`, /^INDOUBT/);
+    };
+    await onHealthyCluster(6, SEED, play, { ...ROW, writeZones: 2 }, {}, { zones: 3 });
+  });
+}
