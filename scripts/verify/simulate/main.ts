@@ -16,7 +16,8 @@
  * npm run simulate -- --only sketches            Bloom filters and count-min sketches merge
  * npm run simulate -- --only server --seeds 2000 RESP clients of the whole server, under one fault at a time
  * npm run simulate -- --only order --seeds 5000  a healthy cluster must behave as one Redis; --workload NAME
- *                                                and --during nothing|join|claim|fault narrow the runs
+ *                                                and --during nothing|join|claim|share|conversion|fault narrow
+ *                                                the runs
  * npm run simulate -- --only search --seeds 3000 searches must agree with the pure evaluator, under faults too
  * npm run simulate -- --nodes 100                ten minutes at about a dozen requests per second, while a
  *                                                few nodes join, leave and crash
