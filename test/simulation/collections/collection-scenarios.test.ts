@@ -129,7 +129,7 @@ test.serial('commands queue in order while a new leader loads a large set from d
     ['sadd', key, 'new'],
     ['srem', key, 'old1', 'old2'],
     ['scard', key],
-  ].map((words) => scenario.command(third, ...words));
+  ].map((words) => scenario.keyFunction(third, ...words));
   await scenario.until('all replies', () => requests.every(({ answer }) => answer !== undefined));
   t.deepEqual(
     requests.map(({ answer }) => answer),

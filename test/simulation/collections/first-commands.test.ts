@@ -204,7 +204,7 @@ test.serial(
       ['sadd', key, 'afirstone'],
       ['srem', key, 'm0'],
       ['sscan', key, '0', 'count', '3'],
-    ].map((words) => scenario.command(scenario.another(leader), ...words));
+    ].map((words) => scenario.keyFunction(scenario.another(leader), ...words));
     await scenario.until('all answers', () => together.every(({ answer }) => answer !== undefined));
     t.deepEqual(together[2].answer?.split(' ').slice(1).sort(), ['afirstone', 'm1', 'm10']);
     const found = await scanAll(scenario, scenario.another(leader), key, (step) =>

@@ -5,7 +5,7 @@ import { SYNC_TRIES_MAX } from '../../../cluster/collections/limits.js';
 import { SWEEP_PERIOD_MS } from '../../../cluster/repair/tombstones/limits.js';
 import { ENCODABLE_CLOCK_ENTRIES_MAX } from '../../../cluster/versioning/object.js';
 import { SEED } from '../../run-mode.js';
-import { call } from '../commits/commit-stage.js';
+import { call } from '../fixtures/connection.js';
 import { Scenario } from '../fixtures/scenario.js';
 import { ROW } from '../fixtures/small-cluster.js';
 import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';

@@ -9,8 +9,9 @@ import type { ActorId } from '../../../cluster/versioning/actor.js';
 import { keyFunctions } from '../../../server/commands/table.js';
 import { commandSetOf, encodeRequest } from '../../../server/datatypes/key-function.js';
 import { byMode, SEED } from '../../run-mode.js';
+import { runWithin } from '../fixtures/connection.js';
 import { recordReads } from '../fixtures/element-reads.js';
-import { runCommand, wordsOf } from '../fixtures/run-handler.js';
+import { wordsOf } from '../fixtures/reply-text.js';
 import { Scenario } from '../fixtures/scenario.js';
 import { STRICT_ROW } from '../fixtures/small-cluster.js';
 import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
@@ -30,6 +31,19 @@ type Words = readonly string[];
 const named = (name: string, count: number): string[] =>
   Array.from({ length: count }, (_, at) => `${name}${at}${PADDING}`);
 
+function readingGroup(key: string, group: string, count: string, ...options: Words): Words {
+  return ['xreadgroup', 'group', group, 'c', 'count', count, ...options, 'streams', key, '>'];
+}
+
+/** Key functions take the key first. */
+function leaderFormOf(words: Words): Words {
+  const [name, subcommand, ...rest] = words;
+  if (name === 'xgroup' || name === 'xinfo') return [name, rest[0], subcommand, ...rest.slice(1)];
+  if (name !== 'xreadgroup') return words;
+  const [group, consumer, , count, , key, id] = rest;
+  return [name, key, group, consumer, id, count, '', ''];
+}
+
 /** Returns a reference model that runs commands on a fully loaded key. */
 function referenceKey(): (words: Words) => string {
   let counter = 0;
@@ -48,7 +62,7 @@ function referenceKey(): (words: Words) => string {
   return (words) => {
     const command = commands.decode(
       encodeRequest(
-        words.map((word) => Buffer.from(word)),
+        leaderFormOf(words).map((word) => Buffer.from(word)),
         2,
       ),
     );
@@ -61,27 +75,23 @@ function referenceKey(): (words: Words) => string {
       );
     live?.log.beginCommand();
     const reply = command.run(live, key);
-    return wordsOf((Buffer.isBuffer(reply) ? reply : runToCompletion(reply)).toString());
+    const text = wordsOf((Buffer.isBuffer(reply) ? reply : runToCompletion(reply)).toString());
+    if (words[0] !== 'xreadgroup' || text.startsWith('-')) return text;
+    return text === '$-1' ? '*-1' : `${words.at(-2)} ${text}`;
   };
 }
 
 /** Sends all commands at once, so that some share an execution batch. */
-async function runConcurrently(
-  scenario: Scenario,
-  machine: Machine,
-  commands: readonly Words[],
-): Promise<(string | undefined)[]> {
-  const pending = commands.map((words) => scenario.command(machine, ...words));
-  await scenario.until('all answers', () => pending.every(({ answer }) => answer !== undefined));
-  return pending.map(({ answer }) => answer);
+function inPipeline(scenario: Scenario, machine: Machine, commands: readonly Words[]): Promise<string[]> {
+  return scenario.pipeline(machine, commands);
 }
 
 async function inTransaction(scenario: Scenario, machine: Machine, commands: readonly Words[]): Promise<string[]> {
   const answers: string[] = [];
   const run = async (within: Keys): Promise<void> => {
     for (const [at, words] of commands.entries()) {
-      runCommand(within, words, (failure, reply) => {
-        answers[at] = failure?.code ?? reply;
+      runWithin(within, words, (reply) => {
+        answers[at] = reply;
       });
     }
   };
@@ -110,7 +120,7 @@ for (const how of ['has died', 'was started again'] as const) {
       ...named('', 2_000).map((value, at) => [at % 3 === 0 ? 'lpush' : 'rpush', list, value]),
       ...named('', 2_000).map((value, at) => ['xadd', stream, `${at + 1}-0`, 'f', value]),
     ];
-    t.deepEqual(await runConcurrently(scenario, first, filling), expected(filling));
+    t.deepEqual(await inPipeline(scenario, first, filling), expected(filling));
     await scenario.advance(DETECTION_MS);
     first.crash('process');
     if (how === 'was started again') first.start();
@@ -141,7 +151,7 @@ for (const how of ['has died', 'was started again'] as const) {
       ['lrange', list, '0', '-1'],
       ['xrange', stream, '-', '+'],
     ];
-    t.deepEqual(await runConcurrently(scenario, leader, all), expected(all));
+    t.deepEqual(await inPipeline(scenario, leader, all), expected(all));
     t.true(read() > 500);
   });
 }
@@ -189,15 +199,15 @@ const GENERATORS: Readonly<Record<string, (key: string, random: Prng, top: numbe
       ['xtrim', key, 'maxlen', String(top - 40), 'acked'],
       ['xrange', key, String(from), String(from + random.below(90))],
       ['xrevrange', key, String(from + random.below(90)), `(${from}`],
-      ['xgroup', key, 'create', group, random.pick(['0', '$', id()])],
-      ['xgroup', key, 'setid', group, random.pick(['$', id(), id()])],
-      ...Array.from({ length: 4 }, () => ['xreadgroup', key, group, 'c', '>', random.pick(['3', '40']), '', '']),
+      ['xgroup', 'create', key, group, random.pick(['0', '$', id()])],
+      ['xgroup', 'setid', key, group, random.pick(['$', id(), id()])],
+      ...Array.from({ length: 4 }, () => readingGroup(key, group, random.pick(['3', '40']))),
       ['xautoclaim', key, group, 'd', '0', id(), 'count', '9'],
       ['xclaim', key, group, 'd', '0', id(), id(), 'force', 'lastid', id()],
       ['xackdel', key, group, 'acked', 'ids', '2', id(), id()],
       ['xack', key, group, id(), id()],
       ['xpending', key, group],
-      ['xinfo', key, 'groups'],
+      ['xinfo', 'groups', key],
       ...(random.below(20) === 0 ? [['xsetid', key, random.pick([`${top}-0`, id()])]] : []),
     ]);
   },
@@ -223,7 +233,7 @@ for (const [[type, draw], nodes, thresholds] of Object.entries(GENERATORS).flatM
       const filling = named('', 600).map((value, at) =>
         type === 'list' ? ['rpush', key, value] : ['xadd', key, `${at + 1}-0`, 'f', value],
       );
-      t.deepEqual(await runConcurrently(scenario, scenario.node(1), filling), filling.map(reference));
+      t.deepEqual(await inPipeline(scenario, scenario.node(1), filling), filling.map(reference));
       let top = filling.length;
       for (let round = 0; round < byMode(120, 300); round++) {
         if (round % 15 === 0) {
@@ -233,7 +243,7 @@ for (const [[type, draw], nodes, thresholds] of Object.entries(GENERATORS).flatM
           await scenario.advance(DETECTION_MS);
         }
         const commands = Array.from({ length: 1 + random.below(6) }, () => draw(key, random, ++top));
-        const run = random.below(3) === 0 ? inTransaction : runConcurrently;
+        const run = random.below(3) === 0 ? inTransaction : inPipeline;
         t.deepEqual(
           await run(scenario, random.pick(scenario.machines), commands),
           commands.map(reference),
@@ -291,7 +301,7 @@ test.serial('RPOP finds the last element of a list even if its row does not sort
 });
 
 async function readGroup(scenario: Scenario, machine: Machine, key: string, count: number): Promise<string[]> {
-  const reply = await scenario.run(machine, 'xreadgroup', key, 'g', 'c', '>', `${count}`, 'noack', '');
+  const reply = await scenario.run(machine, ...readingGroup(key, 'g', `${count}`, 'noack'));
   return reply.split(' ').filter((word) => word.endsWith(PADDING));
 }
 
@@ -307,18 +317,18 @@ test.serial('a group in the middle of a long stream reads few rows after each ch
   const values = named('', 3_000);
   for (let from = 0; from < values.length; from += 1_000) {
     const adds = values.slice(from, from + 1_000).map((value, at) => ['xadd', key, `${from + at + 1}-0`, 'f', value]);
-    await runConcurrently(scenario, leader, adds);
+    await inPipeline(scenario, leader, adds);
     await restart();
   }
   const atFirst = rowsRead(leader);
-  t.is(await scenario.run(leader, 'xgroup', key, 'create', 'g', '1500'), '+OK');
-  t.is(await scenario.run(leader, 'xgroup', key, 'create', 'tail', '$'), '+OK');
+  t.is(await scenario.run(leader, 'xgroup', 'create', key, 'g', '1500'), '+OK');
+  t.is(await scenario.run(leader, 'xgroup', 'create', key, 'tail', '$'), '+OK');
   t.deepEqual(await readGroup(scenario, leader, key, 3), values.slice(1_500, 1_503));
   t.true(atFirst() < 50, `${atFirst()} rows`);
   await restart();
   const later = rowsRead(leader);
   t.deepEqual(await readGroup(scenario, leader, key, 3), values.slice(1_503, 1_506));
-  t.is(await scenario.run(leader, 'xreadgroup', key, 'tail', 'c', '>', '3', '', ''), '$-1');
+  t.is(await scenario.run(leader, ...readingGroup(key, 'tail', '3')), '*-1');
   t.true(later() < 50, `${later()} rows`);
 });
 
@@ -330,14 +340,14 @@ for (const isReset of [false, true]) {
       const scenario = await Scenario.begin(undefined, 5, { smallElementsMax: SMALL, thresholds: NO_MEMORY });
       const [key, leader, second, third] = scenario.key();
       const add = (machine: Machine, values: string[], firstMs: number): Promise<unknown> =>
-        runConcurrently(
+        inPipeline(
           scenario,
           machine,
           values.map((value, at) => ['xadd', key, `${firstMs + 100 * at}-0`, 'f', value]),
         );
       const [early, near, far] = [named('early', 200), named('near', 300), named('far', 30)];
       await add(leader, early, 100);
-      await scenario.run(leader, 'xgroup', key, 'create', 'g', '0');
+      await scenario.run(leader, 'xgroup', 'create', key, 'g', '0');
       await scenario.advance(DETECTION_MS);
       const side = [leader, scenario.another(leader, second, third)];
       for (const one of side)
@@ -368,7 +378,7 @@ test.serial('a growing list, stream and hash stay within the memory for loaded c
       ['xadd', `{${key}}stream`, `${at}-0`, 'f', value],
       ['hset', `{${key}}hash`, `${at}`, value],
     ];
-    t.deepEqual(await runConcurrently(scenario, leader, commands), [`:${at}`, `${at}-0`, ':1']);
+    t.deepEqual(await inPipeline(scenario, leader, commands), [`:${at}`, `${at}-0`, ':1']);
   }
   const peak = (leader.node?.takeHeldBytes() ?? 0) - (leader.node?.replica.stats().bytes ?? 0);
   t.true(peak > 0 && peak < 2 * thresholds.loadedBytesMin, `${peak} bytes`);

@@ -11,8 +11,8 @@ import { Elements } from '../../../cluster/storage/replica/elements.js';
 import { BULK_COLLECTION_MIN } from '../../../cluster/storage/replica/limits.js';
 import { longTest } from '../../long-test.js';
 import { byMode } from '../../run-mode.js';
+import { runWithin } from '../fixtures/connection.js';
 import { recordReads } from '../fixtures/element-reads.js';
-import { runCommand } from '../fixtures/run-handler.js';
 import { Scenario } from '../fixtures/scenario.js';
 import { STRICT_ROW } from '../fixtures/small-cluster.js';
 import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
@@ -87,8 +87,8 @@ class Leaderboard {
     const score = this.random.below(10_000);
     const asked = scenario.transact(through, [key], async (within) => {
       const undo = within.savepoint?.();
-      runCommand(within, ['zpopmin', key], (_failure, popped) => {
-        runCommand(within, ['zadd', key, `${score}`, popped.split(' ')[0]], () => undefined);
+      runWithin(within, ['zpopmin', key], (popped) => {
+        runWithin(within, ['zadd', key, `${score}`, popped.split(' ')[0]]);
       });
       if (rollsBack) undo?.();
     });

@@ -4,7 +4,7 @@
  */
 import test from 'ava';
 import type { Keys } from '../../../cluster/executor/keys.js';
-import { runCommand } from '../fixtures/run-handler.js';
+import { runWithin } from '../fixtures/connection.js';
 import { add, Scenario } from '../fixtures/scenario.js';
 import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
 
@@ -30,7 +30,7 @@ test.serial('a transaction starts again if the leader from which it loads rows d
   let removed = '';
   const request = scenario.transact(client, [long], async (within) => {
     if (leader.incarnation !== undefined) leader.crash('process');
-    runCommand(within, ['srem', long, '7', 'none'], (_failure, reply) => {
+    runWithin(within, ['srem', long, '7', 'none'], (reply) => {
       removed = reply;
     });
   });
@@ -43,9 +43,7 @@ test.serial('a transaction that loads remote rows proceeds while a concurrent on
   const { scenario, key, long, leader, client, ended } = await begin();
   const holding = scenario.transact(leader, [key], () => scenario.sleep(5 * SECOND_MS));
   await scenario.advance(100);
-  const request = scenario.transact(client, [long], async (within) =>
-    runCommand(within, ['srem', long, '7'], () => undefined),
-  );
+  const request = scenario.transact(client, [long], async (within) => runWithin(within, ['srem', long, '7']));
   const addsUnnamed = (within: Keys, end: () => void): void => {
     add(within, key, 1);
     end();
@@ -59,8 +57,8 @@ test.serial('an operation loads the rows of an undeclared key that another opera
   const { scenario, long, client, ended } = await begin();
   scenario.transact(client, [long], () => Promise.resolve());
   const oneAfterTheOther = (within: Keys, end: () => void): void => {
-    runCommand(within, ['srem', long, '7'], (_failure, removed) => {
-      if (removed === ':1') runCommand(within, ['srem', long, '8'], () => undefined);
+    runWithin(within, ['srem', long, '7'], (removed) => {
+      if (removed === ':1') runWithin(within, ['srem', long, '8']);
     });
     end();
   };

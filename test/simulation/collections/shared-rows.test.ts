@@ -4,7 +4,7 @@
  */
 import test from 'ava';
 import type { Keys } from '../../../cluster/executor/keys.js';
-import { runCommand } from '../fixtures/run-handler.js';
+import { runWithin } from '../fixtures/connection.js';
 import { Scenario } from '../fixtures/scenario.js';
 import { ROW } from '../fixtures/small-cluster.js';
 import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
@@ -126,7 +126,7 @@ test.serial(
     const scenario = await Scenario.begin();
     const [key, leader, second] = await withLetters(scenario);
     await scenario.run(leader, 'linsert', key, 'before', 'c', 'between');
-    const run = (within: Keys, ...words: string[]): void => runCommand(within, words, () => undefined);
+    const run = (within: Keys, ...words: string[]): void => runWithin(within, words);
     const changed = scenario.transact(second, [key], async (within) => {
       run(within, 'rpop', key);
       run(within, 'lset', key, '-2', 'H');

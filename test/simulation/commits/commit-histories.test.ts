@@ -1,11 +1,13 @@
 /** Scripted histories of a leader's commit to one replica set. */
 
 import assert from 'node:assert/strict';
+import { call } from '../fixtures/connection.js';
 import { add } from '../fixtures/scenario.js';
 import { history } from './commit-history.js';
-import { COMMIT_MS, type CommitStage, call, LARGE, SMALL, X, Y, Z } from './commit-stage.js';
+import { COMMIT_MS, type CommitStage, LARGE, SMALL, X, Y, Z } from './commit-stage.js';
 
-const IN_DOUBT = 'OutcomeUnknown';
+/** The error for `OutcomeUnknown`. That for a missed write quorum ends differently. */
+const IN_DOUBT = /^-INDOUBT .*; a write may still persist$/;
 /** Time until an unresponsive leader has been replaced. */
 const FAILOVER_MS = 2_500;
 
@@ -68,7 +70,7 @@ for (const leaderDies of [false, true]) {
       await s.scenario.advance(COMMIT_MS);
       s.second.crash('process');
       s.reset(s.second, s.leader);
-      assert.equal(await s.reply(pending), IN_DOUBT);
+      assert.equal(await s.reply(pending), 'OutcomeUnknown');
       if (leaderDies) s.leader.crash('process');
       s.leader.start();
       await s.scenario.advance(2 * FAILOVER_MS);
@@ -146,7 +148,7 @@ history(
     s.leader.start();
     await s.scenario.advance(2 * FAILOVER_MS);
     assert.equal(await s.run(s.second, 'LPOP', SMALL), 'a');
-    assert.equal(await s.reply(pending), IN_DOUBT);
+    assert.match(await s.reply(pending), IN_DOUBT);
     await s.endsWith({ [SMALL]: 'b' });
   },
 );
@@ -159,7 +161,7 @@ history(
     s.leader.crash('power');
     s.third.crash('process');
     s.third.start();
-    assert.equal(await s.reply(pending), IN_DOUBT);
+    assert.match(await s.reply(pending), IN_DOUBT);
     await s.endsWith({ [X]: '2' });
   },
 );
@@ -236,7 +238,7 @@ history(
     await s.scenario.advance(COMMIT_MS);
     for (const one of [s.leader, fallback]) for (const other of [s.second, s.third, origin]) s.scenario.cut(one, other);
     await s.until(() => s.scenario.holds(fallback, X));
-    assert.equal(await s.reply(pending), IN_DOUBT);
+    assert.match(await s.reply(pending), IN_DOUBT);
     await s.endsWith({ [X]: '2' });
   },
 );
@@ -425,7 +427,7 @@ history(
     await s.scenario.advance(FAILOVER_MS);
     assert.equal(await s.run(s.third, 'LLEN', LARGE), ':6');
     for (const release of releases) release();
-    assert.equal(await s.reply(stale), IN_DOUBT);
+    assert.match(await s.reply(stale), IN_DOUBT);
     await s.endsWith({ [LARGE]: 'a b c d e f' });
   },
 );

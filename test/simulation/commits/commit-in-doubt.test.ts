@@ -1,11 +1,11 @@
 import test from 'ava';
 import { Tails } from '../../../cluster/quorum/batches/tails.js';
 import { isCaughtUp } from '../checkers/leaks.js';
+import { call } from '../fixtures/connection.js';
 import { Scenario } from '../fixtures/scenario.js';
 import { STRICT_ROW } from '../fixtures/small-cluster.js';
 import { stubMethod } from '../fixtures/stub-method.js';
 import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
-import { call } from './commit-stage.js';
 
 test.serial('with R = 1, a transaction is seen whole after its only witness has restarted', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);

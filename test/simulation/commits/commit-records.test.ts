@@ -4,10 +4,12 @@ import assert from 'node:assert/strict';
 import { CommitRows } from '../../../cluster/executor/commit-rows.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import { leadersAt } from '../checkers/leaks.js';
+import { call } from '../fixtures/connection.js';
+import { DISK_FULL } from '../fixtures/reply-text.js';
 import type { Machine } from '../world/machine.js';
 import { DB } from '../world/row-name.js';
 import { history } from './commit-history.js';
-import { COMMIT_MS, type CommitStage, call, LARGE, SMALL, X } from './commit-stage.js';
+import { COMMIT_MS, type CommitStage, LARGE, SMALL, X } from './commit-stage.js';
 
 const FAILOVER_MS = 2_500;
 const SMALL_STEPS = { syncEncodeMax: 8, writeRowsPerStep: 4 };
@@ -161,7 +163,7 @@ history(
   async (s) => {
     const pending = await halfAdded(s, s.leader);
     s.third.crash('process');
-    assert.equal(await s.reply(pending), 'WriteQuorumNotMet');
+    assert.match(await s.reply(pending), /^-INDOUBT 2 of 3 required replicas acknowledged/);
     assert.equal(await s.run(s.second, 'SCARD', SET), `:${OLD_MEMBERS + NEW_MEMBERS}`);
   },
 );
@@ -185,7 +187,7 @@ history(
     const primaries = [s.leader, s.second, s.third];
     for (const machine of primaries) s.scenario.fillDisk(machine, true);
     const members = Array.from({ length: NEW_MEMBERS }, (_, at) => `${at}`);
-    assert.equal(await s.run(s.leader, 'SADD', SET, ...members), 'StoreFailed');
+    assert.equal(await s.run(s.leader, 'SADD', SET, ...members), DISK_FULL);
     for (const machine of primaries) s.scenario.fillDisk(machine, false);
     await s.endsWith({});
     assert.equal(await s.run(s.leader, 'SCARD', SET), `:${OLD_MEMBERS}`);

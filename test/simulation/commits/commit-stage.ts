@@ -1,12 +1,10 @@
 /** The fixture of the commit histories: a cluster with a few keys that share their replicas. */
 
 import assert from 'node:assert/strict';
-import type { Keys } from '../../../cluster/executor/keys.js';
 import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
 import { withoutTrailer } from '../../../cluster/versioning/encoded.js';
 import { QUERY_KIND } from '../../../cluster/wire/queries.js';
 import { isCaughtUp, leaksAt } from '../checkers/leaks.js';
-import { runCommand } from '../fixtures/run-handler.js';
 import { type PendingRequest, Scenario } from '../fixtures/scenario.js';
 import { ROW } from '../fixtures/small-cluster.js';
 import type { Machine } from '../world/machine.js';
@@ -139,9 +137,4 @@ export class CommitStage {
   async #caughtUp(): Promise<void> {
     await this.until(() => this.scenario.machines.every(isCaughtUp));
   }
-}
-
-/** Runs a command within a transaction and resolves to its reply. */
-export function call(within: Keys, ...words: readonly string[]): Promise<string> {
-  return new Promise((resolve) => runCommand(within, words, (_failure, reply) => resolve(reply)));
 }

@@ -4,11 +4,11 @@ import { Completion } from '../../../cluster/quorum/batches/completion.js';
 import { IntentLog } from '../../../cluster/quorum/batches/intent-log.js';
 import { mayHaveWritten } from '../../../cluster/quorum/outcome.js';
 import { STORAGE_KIND } from '../../../cluster/storage/disk/layout.js';
+import { call } from '../fixtures/connection.js';
 import { Scenario } from '../fixtures/scenario.js';
 import { ROW } from '../fixtures/small-cluster.js';
 import { stubMethod } from '../fixtures/stub-method.js';
 import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
-import { call } from './commit-stage.js';
 
 const BEFORE = 6;
 const ADDED = 40;
@@ -86,8 +86,7 @@ test.serial('a retry is not acknowledged while the write that it repeats is only
     await scenario.until('the reply', () => request.answer !== undefined);
     return request.answer ?? '';
   };
-  for (const key of ['small', 'small', 'large', 'large'])
-    t.regex(await attempt('sadd', key, 'new'), /StoreFailed|IOERR/);
+  for (const key of ['small', 'small', 'large', 'large']) t.regex(await attempt('sadd', key, 'new'), /^-IOERR /);
   t.is(await attempt('scard', 'other'), ':3');
   store.failWrites = undefined;
   await scenario.advance(10_000);

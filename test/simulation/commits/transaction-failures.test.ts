@@ -4,8 +4,8 @@ import type { Keys } from '../../../cluster/executor/keys.js';
 import { LOCK_LEASE_MS, TRANSFER_MS_MAX, WAIT_TO_LEAD_MS } from '../../../cluster/quorum/eligibility/limits.js';
 import { STABLE_MS } from '../../../cluster/wire/limits.js';
 import { longTest } from '../../long-test.js';
+import { runWithin } from '../fixtures/connection.js';
 import { read } from '../fixtures/read-siblings.js';
-import { runCommand } from '../fixtures/run-handler.js';
 import { add, put, Scenario } from '../fixtures/scenario.js';
 import { ROW, STRICT_ROW } from '../fixtures/small-cluster.js';
 import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
@@ -247,7 +247,7 @@ test.serial('a leader with a full disk does not return an element that a transac
   scenario.fillDisk(leader, true);
   let popped = '';
   const request = scenario.transact(second, [queue, other], async (within) => {
-    runCommand(within, ['LPOP', queue], (_failure, element) => {
+    runWithin(within, ['LPOP', queue], (element) => {
       popped = element;
     });
     put(within, other, 'needs room');

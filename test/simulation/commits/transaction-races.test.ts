@@ -2,8 +2,8 @@
 import test from 'ava';
 import { appendUpdate, GETDEL_UPDATE } from '../../../cluster/updates/string-operations.js';
 import type { Update } from '../../../cluster/updates/update.js';
+import { runWithin } from '../fixtures/connection.js';
 import { read } from '../fixtures/read-siblings.js';
-import { runCommand } from '../fixtures/run-handler.js';
 import { add, put, Scenario } from '../fixtures/scenario.js';
 import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
 
@@ -247,7 +247,7 @@ test.serial('a transaction adds to a large collection after its leader has renew
   t.is(await scenario.run(second, 'HSET', key, ...fields), ':1000');
   leader.node?.replica.renewActor([]);
   const pending = scenario.transact(second, [key], async (within) => {
-    runCommand(within, ['HSET', key, 'one more', 'value'], () => undefined);
+    runWithin(within, ['HSET', key, 'one more', 'value']);
   });
   await scenario.until('the transaction to end', () => pending.answer !== undefined);
   t.is(pending.answer, 'done');

@@ -1,7 +1,8 @@
 /** A cluster whose leaders a test can see, and clients that detect two leaders of one key. */
 import type { ExecutionContext } from 'ava';
 import { LeaderSelection } from '../../../cluster/quorum/eligibility/leader-selection.js';
-import { runCommand } from '../fixtures/run-handler.js';
+import { Connection } from '../fixtures/connection.js';
+import { isFailure } from '../fixtures/reply-text.js';
 import { Scenario } from '../fixtures/scenario.js';
 import { ROW } from '../fixtures/small-cluster.js';
 import { stubMethod } from '../fixtures/stub-method.js';
@@ -90,21 +91,19 @@ export class Pipelines {
     const next = () => void this.scenario.sleep(this.pauseMs).then(() => this.#send(client));
     const keys = Array.from({ length: PIPELINE }, () => [...this.lists, ...this.#counters]).flat();
     let left = keys.length;
-    const isUp = small.request<true>(
+    const isUp = small.atNode<true>(
       client,
-      (session, answer) => {
+      (node, answer) => {
+        const connection = new Connection(node);
         for (const key of keys) {
           const at = this.#sent.length;
           this.#sent.push({ key, client, item: `${at}` });
-          runCommand(
-            session,
-            this.lists.includes(key) ? ['rpush', key, `${at}`] : ['incrby', key, '1'],
-            (failure, reply) => {
-              if (failure === undefined) this.#sent[at].reply = reply;
-              else this.failures++;
-              if (--left === 0) answer(true);
-            },
-          );
+          const words = this.lists.includes(key) ? ['rpush', key, `${at}`] : ['incrby', key, '1'];
+          void connection.send(words).then((reply) => {
+            if (isFailure(reply)) this.failures++;
+            else this.#sent[at].reply = reply;
+            if (--left === 0) answer(true);
+          });
         }
       },
       next,

@@ -73,7 +73,8 @@ longTest('retries end if the leader neither recovers nor is replaced', async (t)
   t.timeout(TEST_TIMEOUT_MS);
   const { scenario, key, origin, blind, transact } = await open();
   blind(3 * REFUSED_MS_MAX);
-  t.deepEqual([await transact(), await scenario.run(origin, 'LPOP', key)], ['ReadQuorumNotMet', 'ReadQuorumNotMet']);
+  t.is(await transact(), 'ReadQuorumNotMet');
+  t.regex(await scenario.run(origin, 'LPOP', key), /^-CLUSTERDOWN .* answered the read$/);
 });
 
 test.serial('requests fail without retries if the origin lacks a quorum too', async (t) => {
@@ -82,6 +83,7 @@ test.serial('requests fail without retries if the origin lacks a quorum too', as
   third.crash('process');
   await scenario.advance(REFUSED_MS_MAX);
   const startMs = scenario.nowMs;
-  t.deepEqual([await transact(), await scenario.run(origin, 'LPOP', key)], ['ReadQuorumNotMet', 'ReadQuorumNotMet']);
+  t.is(await transact(), 'ReadQuorumNotMet');
+  t.regex(await scenario.run(origin, 'LPOP', key), /^-CLUSTERDOWN .* answered the read$/);
   t.true(scenario.nowMs - startMs < RETRY_MS);
 });

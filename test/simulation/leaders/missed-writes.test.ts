@@ -1,6 +1,6 @@
 import test from 'ava';
 import { LeaderSelection } from '../../../cluster/quorum/eligibility/leader-selection.js';
-import { call } from '../commits/commit-stage.js';
+import { call } from '../fixtures/connection.js';
 import { Scenario } from '../fixtures/scenario.js';
 import { ROW } from '../fixtures/small-cluster.js';
 import { stubMethod } from '../fixtures/stub-method.js';

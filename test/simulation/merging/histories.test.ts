@@ -6,7 +6,7 @@ import { isElement } from '../../../cluster/ring/address.js';
 import { EXCHANGE_PERIOD_MS } from '../../../cluster/sites/limits.js';
 import { SiteReaping } from '../../../cluster/sites/site-reaping.js';
 import { isCaughtUp } from '../checkers/leaks.js';
-import { call } from '../commits/commit-stage.js';
+import { call } from '../fixtures/connection.js';
 import { Scenario } from '../fixtures/scenario.js';
 import {
   caughtUp,

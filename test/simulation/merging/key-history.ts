@@ -8,7 +8,8 @@ import { LARGE } from '../../../cluster/versioning/kinds.js';
 import { isHeader } from '../../../cluster/versioning/merging/collection-parts.js';
 import { asPart } from '../../../cluster/versioning/merging/parts.js';
 import { newerDotFirst } from '../../../cluster/versioning/object.js';
-import { runCommand } from '../fixtures/run-handler.js';
+import { sendTo } from '../fixtures/connection.js';
+import { isFailure } from '../fixtures/reply-text.js';
 import type { Prng } from '../world/prng.js';
 import { NEVER, Oracle, type Write } from './oracle.js';
 import type { Side } from './sides.js';
@@ -129,17 +130,10 @@ export class KeyHistory {
     return async (...given) => {
       const [words, sentMs] = [given.map(String), this.#nowMs];
       const reply = await new Promise<string | undefined>((resolve) =>
-        scenario.small.request<string>(
-          machine,
-          (session, answer) =>
-            runCommand(session, words, (failure, text) =>
-              answer(failure === undefined || failure.code === 'NotApplicable' ? text : `failed: ${failure.code}`),
-            ),
-          resolve,
-        ),
+        scenario.small.atNode<string>(machine, (node, answer) => void sendTo(node, words).then(answer), resolve),
       );
       if (isLogged || words[0] !== 'pexpiretime') this.#log.push(`${sentMs} ${at} ${words.join(' ')} -> ${reply}`);
-      return reply ?? 'failed: no reply';
+      return reply === undefined || isFailure(reply) ? `failed: ${reply ?? 'no reply'}` : reply;
     };
   }
 

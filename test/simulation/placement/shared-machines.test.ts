@@ -1,12 +1,11 @@
 /** Nodes that share machines. The simulator calls each node a `Machine`; here a layout names the real one of each. */
 import test from 'ava';
-import type { Failure } from '../../../cluster/failure.js';
 import { isElastic } from '../../../cluster/membership/membership.js';
 import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
-import { failureText } from '../../../server/commands/errors.js';
 import { byMode } from '../../run-mode.js';
-import { runCommand } from '../fixtures/run-handler.js';
+import { sendTo } from '../fixtures/connection.js';
+import { isFailure } from '../fixtures/reply-text.js';
 import { put, Scenario } from '../fixtures/scenario.js';
 import { ROW, type SmallClusterOptions } from '../fixtures/small-cluster.js';
 import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
@@ -80,12 +79,10 @@ class Layout {
 
   /** Runs each command on new keys at each of the nodes. Returns the distinct outcomes. */
   async outcomesAt(nodes: readonly Machine[], round: string): Promise<string[]> {
-    const run = (node: Machine, name: string, key: string) =>
-      new Promise<string>((resolve) => {
-        const done = (failure: Failure | undefined) =>
-          resolve(failure ? failureText(failure) : `on ${Math.min(2, this.machinesWith(key))}`);
-        if (node.node) runCommand(node.node.openSession(), [name, key, '1'], done);
-      });
+    const run = async ({ host, node }: Machine, name: string, key: string): Promise<string> => {
+      const reply = node ? await sendTo(node, [name, key, '1']) : `-${host} is down`;
+      return reply.startsWith('-') ? reply : `on ${Math.min(2, this.machinesWith(key))}`;
+    };
     const outcomes = nodes.flatMap((node) =>
       COMMANDS.flatMap((name) => [...'01234567'].map((at) => run(node, name, `${round}${node.host}${name}${at}`))),
     );
@@ -97,25 +94,26 @@ class Layout {
 async function machinesAtAcknowledgement(cluster: Layout, random: Prng, fault: (step: number) => void) {
   const { scenario } = cluster;
   const counts: number[] = [];
-  const record = (keys: readonly string[]) => (failure: Failure | undefined) => {
-    if (failure === undefined) counts.push(...keys.map((key) => cluster.machinesWith(key)));
+  const record = (keys: readonly string[]): void => {
+    counts.push(...keys.map((key) => cluster.machinesWith(key)));
   };
   for (let step = 0; step < 160; step++) {
     const [node, other] = [random.pick(scenario.machines), random.pick(scenario.machines)];
     fault(step);
     if (other !== node) scenario.delay(node, other, random.between(1, 100));
-    const session = node.node?.openSession();
-    if (session === undefined) continue;
+    if (node.node === undefined) continue;
     const keys = [`a${step}`, `b${step}`];
     const wanted = keys.map((key) => ({ address: scenario.small.cluster.addressOf(key), reads: true }));
-    runCommand(session, [random.pick(COMMANDS), `c${step}`, '1'], record([`c${step}`]));
-    session.transact(
+    void sendTo(node.node, [random.pick(COMMANDS), `c${step}`, '1']).then(
+      (reply) => isFailure(reply) || record([`c${step}`]),
+    );
+    node.node.openSession().transact(
       wanted,
       (within, end) => {
         for (const key of keys) put(within, key, '1');
         end();
       },
-      record(keys),
+      (failure) => failure ?? record(keys),
     );
     await scenario.advance(50);
   }
@@ -192,8 +190,8 @@ test.serial('five nodes on three machines write to two while any one is down, an
     for (const node of cluster.on('c')) node.crash('power');
     await scenario.advance(DETECTED_MS);
     const outcomes = await cluster.outcomesAt(cluster.on('a'), 'second');
-    t.true(outcomes.includes('NOREPLICAS 1 of 2 required machines can be reached; nothing was written'));
-    for (const outcome of outcomes) t.regex(outcome, /^(NOREPLICAS|CLUSTERDOWN) /);
+    t.true(outcomes.includes('-NOREPLICAS 1 of 2 required machines can be reached; nothing was written'));
+    for (const outcome of outcomes) t.regex(outcome, /^-(NOREPLICAS|CLUSTERDOWN) /);
   }
 });
 

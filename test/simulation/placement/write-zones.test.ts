@@ -1,9 +1,8 @@
 import test from 'ava';
-import type { Failure } from '../../../cluster/failure.js';
-import { failureText } from '../../../server/commands/errors.js';
 import { longTest } from '../../long-test.js';
 import { byMode } from '../../run-mode.js';
-import { runCommand } from '../fixtures/run-handler.js';
+import { sendTo } from '../fixtures/connection.js';
+import { isFailure } from '../fixtures/reply-text.js';
 import { put, Scenario } from '../fixtures/scenario.js';
 import { ROW } from '../fixtures/small-cluster.js';
 import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
@@ -13,6 +12,7 @@ import { Prng } from '../world/prng.js';
 const LOGGED = { ...ROW, durability: 'log' } as const;
 const ZONED = { ...LOGGED, writeZones: 2 } as const;
 const DETECTED_MS = 5_000;
+const TOO_FEW_ZONES = '-NOREPLICAS 1 of 2 required zones can be reached; nothing was written';
 const COMMANDS = ['set', 'incrby', 'append', 'SADD', 'RPUSH'];
 
 function zoneMates(scenario: Scenario, machine: Machine): Machine[] {
@@ -23,8 +23,8 @@ function zoneMates(scenario: Scenario, machine: Machine): Machine[] {
 /** Writes new keys under random faults. Returns, for each acknowledged key, the zones that had it at that moment. */
 async function zonesAtAcknowledgement(scenario: Scenario, random: Prng): Promise<number[]> {
   const counts: number[] = [];
-  const record = (keys: readonly string[]) => (failure: Failure | undefined) => {
-    for (const key of failure === undefined ? keys : []) {
+  const record = (keys: readonly string[]): void => {
+    for (const key of keys) {
       const holders = scenario.machines.filter((machine) => scenario.holds(machine, key));
       counts.push(new Set(holders.map((machine) => scenario.small.cluster.zoneOf(machine))).size);
     }
@@ -35,18 +35,19 @@ async function zonesAtAcknowledgement(scenario: Scenario, random: Prng): Promise
     if (step % 80 === 30) scenario.cutOff(other);
     if (step % 80 === 79) scenario.heal();
     if (other !== machine) scenario.delay(machine, other, random.between(1, 100));
-    const session = machine.node?.openSession();
-    if (session === undefined) continue;
+    if (machine.node === undefined) continue;
     const keys = [`a${step}`, `b${step}`];
     const wanted = keys.map((key) => ({ address: scenario.small.cluster.addressOf(key), reads: true }));
-    runCommand(session, [random.pick(COMMANDS), `c${step}`, '1'], record([`c${step}`]));
-    session.transact(
+    void sendTo(machine.node, [random.pick(COMMANDS), `c${step}`, '1']).then(
+      (reply) => isFailure(reply) || record([`c${step}`]),
+    );
+    machine.node.openSession().transact(
       wanted,
       (within, end) => {
         for (const key of keys) put(within, key, '1');
         end();
       },
-      record(keys),
+      (failure) => failure ?? record(keys),
     );
     await scenario.advance(50);
   }
@@ -94,14 +95,10 @@ test.serial(
     const writeEverywhere = async (round: string): Promise<Set<string>> => {
       await scenario.advance(DETECTED_MS);
       const outcomes = survivors.flatMap(({ host, node }) =>
-        COMMANDS.map(
-          (name) =>
-            new Promise<string>((resolve) => {
-              const words = [name, `{${key}}${round}${host}${name}`, '1'];
-              if (node)
-                runCommand(node.openSession(), words, (failure) => resolve(failure ? failureText(failure) : 'done'));
-            }),
-        ),
+        COMMANDS.map(async (name) => {
+          const reply = node ? await sendTo(node, [name, `{${key}}${round}${host}${name}`, '1']) : `-${host} is down`;
+          return reply.startsWith('-') ? reply : 'done';
+        }),
       );
       return new Set(await scenario.waitFor(Promise.all(outcomes)));
     };
@@ -109,10 +106,7 @@ test.serial(
     t.deepEqual(await writeEverywhere('first'), new Set(['done']));
     t.is(survivors[0].node?.readiness.check(), undefined);
     for (const machine of zone) if (machine !== alone) machine.crash('power');
-    t.deepEqual(
-      await writeEverywhere('second'),
-      new Set(['NOREPLICAS 1 of 2 required zones can be reached; nothing was written']),
-    );
+    t.deepEqual(await writeEverywhere('second'), new Set([TOO_FEW_ZONES]));
     t.is(survivors[0].node?.readiness.check(), undefined, 'it still serves reads');
     for (const { host } of survivors)
       for (const name of COMMANDS)
@@ -122,13 +116,16 @@ test.serial(
 
 test.serial('a lone node does not acknowledge writes that need two zones', async (t) => {
   const scenario = await Scenario.begin([{ ...ROW, writeZones: 2 }], 1, { zones: 2 });
-  for (const name of COMMANDS) t.is(await scenario.run(scenario.node(1), name, name, '1'), 'WriteQuorumNotMet');
+  for (const name of COMMANDS) t.is(await scenario.run(scenario.node(1), name, name, '1'), TOO_FEW_ZONES);
 });
 
 test.serial('a strict write is rejected if a majority of its replicas shares a zone', async (t) => {
   for (const [zones, reply] of [
     [3, '+OK'],
-    [2, 'Refused'],
+    [
+      2,
+      '-ERR a majority of the replicas of a strict key is in fewer zones than write-zones requires; nothing was written',
+    ],
   ] as const) {
     const scenario = await Scenario.begin([{ ...ZONED, strict: true }], 3, { zones });
     await scenario.advance(DETECTED_MS);

@@ -1,7 +1,7 @@
 /** Memory storage reaps tombstones early and may lose nothing. An eviction policy with room to spare does the same. */
 import test from 'ava';
 import { byMode } from '../../run-mode.js';
-import { call } from '../commits/commit-stage.js';
+import { call } from '../fixtures/connection.js';
 import { Scenario } from '../fixtures/scenario.js';
 import { LOGGED, nodeOf, restartAll } from '../sites/linked-sites.js';
 import { Prng } from '../world/prng.js';

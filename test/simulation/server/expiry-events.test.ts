@@ -4,7 +4,7 @@ import test from 'ava';
 import { BUFFER } from '../../../cluster/storage/replica/replica.js';
 import { IGNORE_RESULT } from '../../../cluster/wire/ignore-result.js';
 import { SEED } from '../../run-mode.js';
-import { call } from '../commits/commit-stage.js';
+import { call } from '../fixtures/connection.js';
 import type { Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import { holdJob } from './held-job.js';

@@ -7,7 +7,7 @@ import { EXPIRING_ROWS_BYTES_MAX } from '../../../cluster/executor/limits.js';
 import { toRead } from '../../../cluster/executor/locked-key.js';
 import { Elements } from '../../../cluster/storage/replica/elements.js';
 import { SEED } from '../../run-mode.js';
-import { call } from '../commits/commit-stage.js';
+import { call } from '../fixtures/connection.js';
 import { ROW } from '../fixtures/small-cluster.js';
 import { stubMethod } from '../fixtures/stub-method.js';
 import type { Machine } from '../world/machine.js';

@@ -8,7 +8,7 @@ import { toRead } from '../../../cluster/executor/locked-key.js';
 import { AHEAD_MS } from '../../../cluster/replicated-config/databases/limits.js';
 import { COUNTERS_PER_MS } from '../../../cluster/versioning/hybrid-clock.js';
 import { SEED } from '../../run-mode.js';
-import { call } from '../commits/commit-stage.js';
+import { call } from '../fixtures/connection.js';
 import { ROW } from '../fixtures/small-cluster.js';
 import type { Machine } from '../world/machine.js';
 import { onHealthyCluster } from './healthy-cluster.js';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import { toRead } from '../../../cluster/executor/locked-key.js';
-import { call } from '../commits/commit-stage.js';
+import { call } from '../fixtures/connection.js';
 import type { Machine } from '../world/machine.js';
 
 type Commands = readonly (readonly string[])[];

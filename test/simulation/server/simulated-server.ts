@@ -11,6 +11,13 @@ import { type AssembledServer, prepareServer } from '../../../server/process/ass
 /** Latency histograms would take much of a run's time. */
 const CONFIG = completeConfig({ latencyTracking: false });
 
+const servers = new WeakMap<ClusterNode, AssembledServer>();
+
+/** Returns the server that was assembled on the node, if any. */
+export function serverOf(node: ClusterNode): AssembledServer | undefined {
+  return servers.get(node);
+}
+
 /** Assembles the real server on a simulated node. */
 export function simulatedServer(world: Omit<World, 'transport' | 'latencies'>, node: ClusterNode): AssembledServer {
   const { clock, timers } = world;
@@ -21,7 +28,7 @@ export function simulatedServer(world: Omit<World, 'transport' | 'latencies'>, n
     readFile: () => '',
     replaceFile: () => Promise.resolve(),
   };
-  return prepareServer({
+  const assembled = prepareServer({
     ...world,
     host,
     settings,
@@ -31,4 +38,6 @@ export function simulatedServer(world: Omit<World, 'transport' | 'latencies'>, n
     faults: undefined,
     shutDown: () => undefined,
   })(node);
+  servers.set(node, assembled);
+  return assembled;
 }

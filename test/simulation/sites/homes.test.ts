@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { SiteView } from '../../../cluster/quorum/site-view.js';
 import { Homes } from '../../../cluster/sites/homes.js';
-import { type PendingRequest, put } from '../fixtures/scenario.js';
+import { type PendingRequest, put, type Scenario } from '../fixtures/scenario.js';
 import { ROW, STRICT_ROW } from '../fixtures/small-cluster.js';
 import { stubMethod } from '../fixtures/stub-method.js';
 import {
@@ -21,13 +21,30 @@ import {
 } from './linked-sites.js';
 import { testHistories } from './test-histories.js';
 
-const READ_ONLY = 'NotApplicable';
+const READ_ONLY = /^-READONLY /;
 const STRICT = {
   keyspaces: [
     { ...STRICT_ROW, strict: true },
     { ...ROW, prefix: 'free:' },
   ],
 };
+
+/** The dispatcher checks homes first, but a home may move while a request is on its way. */
+async function expectRefusedByCluster(site: Scenario, key: string): Promise<void> {
+  const increment = { kind: 'increment', by: { units: 1n, scale: 0 }, isFloat: false } as const;
+  for (const machine of site.machines) {
+    const requests = [
+      site.set(machine, key, 'value'),
+      site.keyFunction(machine, 'lpop', key),
+      site.change(machine, `${key}:count`, increment),
+    ];
+    await site.until('the refusals', () => requests.every(({ answer }) => answer !== undefined));
+    assert.deepEqual(
+      requests.map(({ answer }) => answer),
+      ['NotApplicable', 'NotApplicable', false],
+    );
+  }
+}
 
 testHistories({
   'only the home writes its keys, also while it is cut off': {
@@ -39,14 +56,15 @@ testHistories({
       await caughtUp(a, b);
       area.cut(a, b, FOREVER_MS);
       for (const line of ['set jobs:key v', 'incrby jobs:key 1', 'lpop jobs:list', 'del jobs:list']) {
-        for (const machine of b.machines) assert.equal(await b.run(machine, ...line.split(' ')), READ_ONLY, line);
+        for (const machine of b.machines) assert.match(await b.run(machine, ...line.split(' ')), READ_ONLY, line);
       }
+      await expectRefusedByCluster(b, 'jobs:list');
       const keys = ['free', 'jobs:key'];
       const mixed = b.transact(b.node(1), keys, async (within) => {
         for (const key of keys) put(within, key, 'value');
       });
       await b.advance(100);
-      assert.equal(mixed.answer, READ_ONLY);
+      assert.equal(mixed.answer, 'NotApplicable');
       await expectAt([b], 'get free', '');
       await expectAt([b], 'lrange jobs:list 0 -1', 'x');
       await expectAt([b], 'incrby jobs:b:count 1', '1');
@@ -111,7 +129,7 @@ testHistories({
       assert.equal(await a.waitFor(moved), undefined);
       for (const machine of [...a.machines, ...b.machines]) machine.crash('power');
       await b.small.open();
-      await expectAt([b], 'get count', `${replies.filter(({ answer }) => answer !== READ_ONLY).length}`);
+      await expectAt([b], 'get count', `${replies.filter(({ answer = '' }) => !READ_ONLY.test(answer)).length}`);
     },
   },
 

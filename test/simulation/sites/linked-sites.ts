@@ -40,8 +40,12 @@ export function send(site: Scenario, line: string): Promise<string> {
   return site.run(site.machines.find(({ node }) => node) ?? site.node(1), ...line.split(' '));
 }
 
-export async function expectAt(sites: readonly Scenario[], line: string, reply: string): Promise<void> {
-  for (const site of sites) assert.equal(await send(site, line), reply, `${line} at ${site.node(1).host}`);
+export async function expectAt(sites: readonly Scenario[], line: string, reply: string | RegExp): Promise<void> {
+  for (const site of sites) {
+    const [actual, where] = [await send(site, line), `${line} at ${site.node(1).host}`];
+    if (typeof reply === 'string') assert.equal(actual, reply, where);
+    else assert.match(actual, reply, where);
+  }
 }
 
 /** Resolves to the reason for a refusal. */

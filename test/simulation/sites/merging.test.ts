@@ -34,8 +34,7 @@ import { testHistories } from './test-histories.js';
 const LARGE_SITE = { ...SINGLE, smallElementsMax: 2 };
 /** Long enough for two sweeps and the margin of the horizon. */
 const SWEEPS_MS = 35_000;
-/** The form that a key's leader receives, with two empty options at the end. */
-const READ_GROUP = 'xreadgroup stream group consumer > 10  ';
+const READ_GROUP = 'xreadgroup group group consumer count 10 streams stream >';
 
 async function hasRow(sites: readonly Scenario[]): Promise<boolean[]> {
   const found = [];
@@ -239,7 +238,7 @@ testHistories({
   'entries that two sites add in one millisecond get different ids, and a group reads both': {
     async run() {
       const [, a, b] = await linkedSites([SINGLE, SINGLE]);
-      await send(b, 'xgroup stream create group 0 mkstream');
+      await send(b, 'xgroup create stream group 0 mkstream');
       await caughtUp(a, b);
       await expectAt([a, b], 'xlen stream', ':0');
       await a.until(

@@ -34,12 +34,14 @@ async function unlinkedSites(...setups: readonly SiteSetup[]): Promise<Scenario[
   return sites;
 }
 
+const NOT_UPGRADED = /^-ERR keys of the type \S+ cannot be created until .*; nothing was written$/;
+
 testHistories({
   'a new type waits for the upgrade of every site': {
     async run() {
       const [, a, b, c] = await linkedSites([OLD, OLD, NEW]);
       for (const old of [a, b]) {
-        await expectAt([a, b, c], 'bf.add filter x', 'Refused');
+        await expectAt([a, b, c], 'bf.add filter x', NOT_UPGRADED);
         await expectAt([a, b, c], 'exists filter', ':0');
         await upgrade(old);
       }
@@ -51,7 +53,7 @@ testHistories({
   'a new type does not wait for a site that was removed': {
     async run() {
       const [, a] = await linkedSites([NEW, OLD]);
-      await expectAt([a], 'bf.add filter x', 'Refused');
+      await expectAt([a], 'bf.add filter x', NOT_UPGRADED);
       assert.equal(await a.waitFor(sitesOf(a).remove('b', true)), undefined);
       await expectAt([a], 'bf.add filter x', ':1');
     },

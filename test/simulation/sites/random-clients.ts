@@ -1,16 +1,21 @@
 /** Sends the commands of a random run, and records where and when they ran. */
-import type { Session } from '../../../cluster/routing/session.js';
+import type { ClusterNode } from '../../../cluster/node.js';
 import { decodeObject } from '../../../cluster/versioning/codec.js';
-import { runCommand } from '../fixtures/run-handler.js';
+import { Connection } from '../fixtures/connection.js';
+import { isFailure } from '../fixtures/reply-text.js';
 import type { Scenario } from '../fixtures/scenario.js';
 import type { Prng } from '../world/prng.js';
 import { DB } from '../world/row-name.js';
 import { ROUND_TRIP_MS } from '../world/wide-area.js';
 import { nodeOf } from './linked-sites.js';
 
-export interface Connection {
-  readonly site: Scenario;
-  readonly session: Session;
+export class SiteConnection extends Connection {
+  constructor(
+    readonly site: Scenario,
+    node: ClusterNode,
+  ) {
+    super(node);
+  }
 }
 
 export interface Request {
@@ -37,16 +42,16 @@ export class Clients {
     readonly sites: readonly Scenario[],
   ) {}
 
-  /** Opens a session at a random running node. */
-  connect(site = this.random.pick(this.sites.filter(isUp))): Connection {
-    return { site, session: (this.random.pick(site.machines).node ?? nodeOf(site)).openSession() };
+  /** Connects to a random running node. */
+  connect(site = this.random.pick(this.sites.filter(isUp))): SiteConnection {
+    return new SiteConnection(site, this.random.pick(site.machines).node ?? nodeOf(site));
   }
 
-  write(line: string, connection: Connection): Request {
+  write(line: string, connection: SiteConnection): Request {
     const { site } = connection;
     const request: Request = { site, startMs: site.nowMs, endMs: Number.POSITIVE_INFINITY, reply: undefined };
     this.counts.writes++;
-    this.#send(connection, line, (reply) => {
+    void this.#send(connection, line).then((reply) => {
       if (reply === undefined) return;
       request.reply = reply;
       request.endMs = site.nowMs;
@@ -56,12 +61,12 @@ export class Clients {
   }
 
   /** Resolves to the words of the reply, or to undefined after a failure. Never settles if the node crashes. */
-  read(line: string, connection: Connection): Promise<string[] | undefined> {
-    return new Promise((resolve) => this.#send(connection, line, (reply) => resolve(reply?.split(' '))));
+  async read(line: string, connection: SiteConnection): Promise<string[] | undefined> {
+    return (await this.#send(connection, line))?.split(' ');
   }
 
   /** The values of a string, newest first. */
-  siblings(key: string, { session }: Connection): Promise<Buffer[]> {
+  siblings(key: string, { session }: SiteConnection): Promise<Buffer[]> {
     return new Promise((resolve, reject) => {
       session.get(session.addressOf(DB, Buffer.from(key)), undefined, (_state, failure, object) => {
         if (failure !== undefined) reject(new Error(`could not read ${key}: ${failure.code}`));
@@ -81,11 +86,10 @@ export class Clients {
   }
 
   /** `Scenario.command` would poll for a crash, which takes too long while days pass. */
-  #send({ session }: Connection, line: string, done: (reply: string | undefined) => void): void {
-    const onReply = (failure: unknown, reply: string): void => {
-      if (failure === undefined && /^-[A-Z]/.test(reply)) this.errors.push(`${line}: ${reply}`);
-      done(failure === undefined ? reply : undefined);
-    };
-    runCommand(session, line.split(' '), onReply);
+  async #send(connection: Connection, line: string): Promise<string | undefined> {
+    const reply = await connection.send(line.split(' '));
+    if (isFailure(reply)) return undefined;
+    if (/^-[A-Z]/.test(reply)) this.errors.push(`${line}: ${reply}`);
+    return reply;
   }
 }

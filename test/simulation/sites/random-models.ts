@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { Sketch, uniteSketches } from '../../../cluster/versioning/hyperloglog/sketch.js';
 import { DAY_MS } from './linked-sites.js';
-import { type Clients, type Connection, isAcknowledged, type Request } from './random-clients.js';
+import { type Clients, isAcknowledged, type Request, type SiteConnection } from './random-clients.js';
 
 /** Ends before the final check. */
 export const SHORT_TTL_MS = 2_000;
@@ -30,8 +30,8 @@ export abstract class Model<Commands = unknown> {
     return false;
   }
 
-  abstract write(via: Connection): void;
-  abstract violationsAt(via: Connection): Promise<string[]>;
+  abstract write(via: SiteConnection): void;
+  abstract violationsAt(via: SiteConnection): Promise<string[]>;
 
   protected fill(line: string, at = this.inserts.length): string {
     const values: Record<string, unknown> = { K: this.key, E: `e${at}`, N: at, R: this.inserts[at]?.reply };
@@ -39,7 +39,7 @@ export abstract class Model<Commands = unknown> {
   }
 
   /** The numbers of the elements that `list` returns. The pseudo-command `bits` lists the bits that are set. */
-  protected async elementsAt(via: Connection, list: string): Promise<number[]> {
+  protected async elementsAt(via: SiteConnection, list: string): Promise<number[]> {
     if (list === 'bits') {
       const [bytes = []] = await this.clients.siblings(this.key, via);
       return [...Array(8 * bytes.length).keys()].filter((at) => bytes[at >> 3] & (0x80 >> (at % 8)));
@@ -73,7 +73,7 @@ class Elements extends Model<ElementCommands> {
     return this.commands.list.includes('E');
   }
 
-  write(via: Connection): void {
+  write(via: SiteConnection): void {
     const { clients, inserts } = this;
     const { insert, remove, pop, deletesKey, hasOneWriter } = this.commands;
     if (hasOneWriter && inserts.length > 0 && inserts[0].site !== via.site) return;
@@ -85,7 +85,7 @@ class Elements extends Model<ElementCommands> {
     else inserts.push(clients.write(this.fill(insert), via));
   }
 
-  async violationsAt(via: Connection): Promise<string[]> {
+  async violationsAt(via: SiteConnection): Promise<string[]> {
     const present = await this.elementsAt(via, this.commands.list);
     const removed = this.#removed();
     const lost = [...this.inserts.keys()].filter((at) => !present.includes(at) && !removed.has(at) && this.#isKept(at));
@@ -98,7 +98,7 @@ class Elements extends Model<ElementCommands> {
     ];
   }
 
-  async #deleteKey(via: Connection): Promise<void> {
+  async #deleteKey(via: SiteConnection): Promise<void> {
     const readMs = via.site.nowMs;
     const seen = numbersIn((await this.clients.read(this.fill(this.commands.list), via)) ?? []);
     this.#deletions.push({ request: this.clients.write(`del ${this.key}`, via), readMs, seen });
@@ -131,13 +131,13 @@ class Elements extends Model<ElementCommands> {
 class Register extends Model<{ insert: string; list: string; isPlain?: boolean }> {
   readonly #deletions: Request[] = [];
 
-  write(via: Connection): void {
+  write(via: SiteConnection): void {
     const { clients, commands } = this;
     if (commands.isPlain && clients.random.chance(0.25)) this.#deletions.push(clients.write(`del ${this.key}`, via));
     else this.inserts.push(clients.write(this.fill(commands.insert), via));
   }
 
-  async violationsAt(via: Connection): Promise<string[]> {
+  async violationsAt(via: SiteConnection): Promise<string[]> {
     const { clients, commands, inserts } = this;
     const deletions = this.#deletions.filter(({ reply }) => reply !== ':0');
     const writes = [...inserts, ...deletions];
@@ -166,7 +166,7 @@ function follows(later: Request, write: Request): boolean {
 class Sum extends Model<{ insert: string; list: string; step: number; also?: 'ttl' | 'reset' }> {
   #reset: Request | undefined;
 
-  write(via: Connection): void {
+  write(via: SiteConnection): void {
     const { clients, commands, key } = this;
     const also = clients.random.chance(0.15) ? commands.also : undefined;
     if (also === 'ttl') clients.write(clients.random.pick([`pexpire ${key} ${LONG_TTL_MS}`, `persist ${key}`]), via);
@@ -175,7 +175,7 @@ class Sum extends Model<{ insert: string; list: string; step: number; also?: 'tt
     else this.inserts.push(clients.write(this.fill(commands.insert), via));
   }
 
-  async violationsAt(via: Connection): Promise<string[]> {
+  async violationsAt(via: SiteConnection): Promise<string[]> {
     const [text] = (await this.clients.read(this.fill(this.commands.list), via)) ?? ['unreadable'];
     const value = text === '$-1' ? 0 : Number(text);
     const reset = value >= RESET_VALUE || this.#reset?.reply !== undefined ? this.#reset : undefined;
@@ -190,11 +190,11 @@ class Sum extends Model<{ insert: string; list: string; step: number; also?: 'tt
 
 /** The registers include the elements of all sites, and no others. */
 class HyperLogLog extends Model<undefined> {
-  write(via: Connection): void {
+  write(via: SiteConnection): void {
     this.inserts.push(this.clients.write(this.fill('pfadd K E'), via));
   }
 
-  async violationsAt(via: Connection): Promise<string[]> {
+  async violationsAt(via: SiteConnection): Promise<string[]> {
     const [newest, ...older] = await this.clients.siblings(this.key, via);
     const [sketch, all] = [
       newest === undefined ? Sketch.empty() : Sketch.of(uniteSketches(newest, older)),

@@ -9,7 +9,7 @@ import { Receiver } from '../../../cluster/sites/receiver.js';
 import { Reports } from '../../../cluster/sites/reports.js';
 import { Sender } from '../../../cluster/sites/sender.js';
 import { byMode } from '../../run-mode.js';
-import { runCommand } from '../fixtures/run-handler.js';
+import { runWithin } from '../fixtures/connection.js';
 import { add, type Scenario } from '../fixtures/scenario.js';
 import { ROW } from '../fixtures/small-cluster.js';
 import { stubMethod } from '../fixtures/stub-method.js';
@@ -282,7 +282,7 @@ testHistories({
         const balances: number[] = [];
         const audit = b.transact(b.node(1), keys, async (within) => {
           for (const [index, key] of keys.entries())
-            runCommand(within, ['get', key], (_failure, reply) => balances.splice(index, 1, Number(reply)));
+            runWithin(within, ['get', key], (reply) => balances.splice(index, 1, Number(reply)));
         });
         await b.until('the audit', () => audit.answer !== undefined);
         assert.equal(balances[0] + balances[1] + balances[2], 0);

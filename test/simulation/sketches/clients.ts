@@ -1,6 +1,7 @@
 /** Sends commands to random nodes, and records them in the timeline. */
 
-import { runCommand } from '../fixtures/run-handler.js';
+import { sendTo } from '../fixtures/connection.js';
+import { isFailure } from '../fixtures/reply-text.js';
 import type { Prng } from '../world/prng.js';
 import { type Request, Timeline } from './timeline.js';
 import type { World } from './worlds.js';
@@ -35,10 +36,10 @@ export class Clients {
     };
     log('is sent');
     this.inFlight++;
-    const isSent = scenario.small.request<string | undefined>(
+    const isSent = scenario.small.atNode<string | undefined>(
       machine,
-      (session, answer) =>
-        runCommand(session, words.map(String), (failure, reply) => answer(failure ? undefined : reply)),
+      (node, answer) =>
+        void sendTo(node, words.map(String)).then((reply) => answer(isFailure(reply) ? undefined : reply)),
       ended,
     );
     if (!isSent) ended(undefined);

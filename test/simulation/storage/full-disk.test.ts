@@ -2,8 +2,9 @@
 import test from 'ava';
 import { appendUpdate, setRangeUpdate } from '../../../cluster/updates/string-operations.js';
 import { leadersAt } from '../checkers/leaks.js';
-import { call } from '../commits/commit-stage.js';
+import { call } from '../fixtures/connection.js';
 import { read } from '../fixtures/read-siblings.js';
+import { DISK_FULL } from '../fixtures/reply-text.js';
 import { add, put, Scenario } from '../fixtures/scenario.js';
 import { ROW } from '../fixtures/small-cluster.js';
 import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
@@ -127,7 +128,7 @@ test.serial('elements can be removed when all disks are nearly full, even after 
   t.is(await scenario.run(first, 'HDEL', hash, 'a'), ':1');
   t.is(await scenario.run(first, 'HDEL', wide, 'a'), ':1');
   for (const machine of scenario.machines) {
-    t.is(await scenario.run(machine, 'HSET', hash, 'b', 'more than before'), 'StoreFailed');
+    t.is(await scenario.run(machine, 'HSET', hash, 'b', 'more than before'), DISK_FULL);
   }
 });
 
@@ -296,7 +297,7 @@ test.serial('a full leader that lacks elements refuses commands on their key at 
   t.is(await scenario.run(client, 'SADD', key, 'x'), ':1');
   const pending = scenario.command(client, 'SADD', key, 'y');
   await scenario.advance(5_000);
-  t.is(pending.answer, 'StoreFailed');
+  t.is(pending.answer, DISK_FULL);
 });
 
 for (const origin of ['that node', 'another node']) {
@@ -343,10 +344,7 @@ test.serial('a full leader deletes a large set that a fallback has created again
   scenario.fillDisk(full, true);
   full.start();
   await scenario.advance(8_000);
-  t.deepEqual(
-    [await scenario.run(client, 'SCARD', set), await scenario.run(client, 'DEL', set)],
-    ['StoreFailed', ':1'],
-  );
+  t.deepEqual([await scenario.run(client, 'SCARD', set), await scenario.run(client, 'DEL', set)], [DISK_FULL, ':1']);
   scenario.fillDisk(full, false);
   await scenario.advance(30_000);
   t.is(await scenario.run(client, 'SCARD', set), ':0');

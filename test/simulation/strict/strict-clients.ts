@@ -5,11 +5,11 @@
 
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
-import { mayHaveWritten } from '../../../cluster/quorum/outcome.js';
-import type { Session } from '../../../cluster/routing/session.js';
+import type { ClusterNode } from '../../../cluster/node.js';
 import { decodeObject } from '../../../cluster/versioning/codec.js';
 import { newestDot } from '../../../cluster/versioning/encoded.js';
 import { foldSiblings } from '../../../cluster/versioning/folded.js';
+import { failureText } from '../../../server/commands/errors.js';
 import type { Outcome } from '../checkers/leader-checks.js';
 import {
   checkLinearizable,
@@ -18,7 +18,8 @@ import {
   type RegisterOp,
   type Timed,
 } from '../checkers/linearizability.js';
-import { runCommand } from '../fixtures/run-handler.js';
+import { call, sendTo } from '../fixtures/connection.js';
+import { isFailure } from '../fixtures/reply-text.js';
 import type { SmallCluster } from '../fixtures/small-cluster.js';
 import type { Prng } from '../world/prng.js';
 import { DB } from '../world/row-name.js';
@@ -39,7 +40,7 @@ const LOCKS = ['k0', 'k1'];
 type Ended<T> = Timed & { readonly reply: T | undefined };
 
 export class StrictClients {
-  /** Failure counts by reason. */
+  /** Failure counts by error text. */
   readonly failures = new Map<string, number>();
   readonly #registers: RegisterOp[] = [];
   readonly #lists: ListOp[] = [];
@@ -70,11 +71,9 @@ export class StrictClients {
   async check(rng: Prng): Promise<string[]> {
     const final = new Map<string, readonly string[]>();
     for (const key of [...LISTS, QUEUE]) {
-      const { reply, outcome } = await this.#request<readonly string[]>(rng, (session, end) =>
-        readList(session, key, end),
-      );
+      const { reply, outcome } = await this.#run(rng, reading(key));
       if (outcome !== 'done') return [`unread: ${key} at the end: ${[...this.failures.keys()].at(-1)}`];
-      final.set(key, reply ?? []);
+      final.set(key, tokensOf(reply));
     }
     for (const key of REGISTERS) await this.#register(rng, key, false);
     return [
@@ -110,8 +109,8 @@ export class StrictClients {
 
   async #singleCommand(rng: Prng, key: string): Promise<void> {
     if (rng.chance(0.6)) {
-      const ended = await this.#request<readonly string[]>(rng, (session, end) => readList(session, key, end));
-      this.#lists.push({ ...ended, seen: new Map([[key, ended.reply ?? []]]), added: new Map() });
+      const ended = await this.#run(rng, reading(key));
+      this.#lists.push({ ...ended, seen: new Map([[key, tokensOf(ended.reply)]]), added: new Map() });
     } else {
       const token = this.#token();
       this.#lists.push({
@@ -128,17 +127,17 @@ export class StrictClients {
     const seen = new Map<string, readonly string[]>();
     // Sometimes leave the last key undeclared, as a script may.
     const named = keys.length > 1 && rng.chance(0.2) ? keys.slice(0, -1) : keys;
-    const ended = await this.#request(rng, (session, end) => {
+    const ended = await this.#request(rng, (node, end) => {
+      const session = node.openSession();
       const wanted = named.map((key) => ({ address: session.addressOf(DB, Buffer.from(key)), reads: true }));
       const run = async (within: Keys): Promise<void> => {
-        for (const key of keys)
-          seen.set(key, await new Promise((reply) => readList(within, key, (_failure, all) => reply(all))));
-        for (const [key, token] of added) await new Promise((reply) => runCommand(within, adding(key, token), reply));
+        for (const key of keys) seen.set(key, tokensOf(await call(within, ...reading(key))));
+        for (const [key, token] of added) await call(within, ...adding(key, token));
       };
       session.transact(
         wanted,
         (within, ran) => void run(within).then(ran),
-        (failure) => end(failure, undefined),
+        (failure) => end(errorOf(failure), undefined),
         true,
       );
     });
@@ -155,7 +154,8 @@ export class StrictClients {
   async #lock(rng: Prng, key: string): Promise<void> {
     const [value, forMs, takes] = [Buffer.from(this.#token()), rng.below(LOCK_MS_MAX), rng.chance(0.3)];
     let holder = '';
-    const ended = await this.#request<number>(rng, (session, end, nowMs) => {
+    const ended = await this.#request<number>(rng, (node, end, nowMs) => {
+      const session = node.openSession();
       const address = session.addressOf(DB, Buffer.from(key));
       const expiryMs = Math.round(nowMs + forMs);
       const how = { condition: 'absent', keepExpiry: false, context: undefined, returnsPrevious: false } as const;
@@ -164,7 +164,7 @@ export class StrictClients {
       session.get(address, undefined, (_state, failure, object) => {
         const [shown] = object === undefined ? [] : foldSiblings(decodeObject(object).siblings, 0);
         [holder, counter] = [shown?.value.toString() ?? '', object === undefined ? 0 : newestDot(object).counter];
-        end(failure, counter);
+        end(errorOf(failure), counter);
       });
     });
     if (ended.outcome === 'done') this.#locks.push({ ...ended, key, holder });
@@ -208,13 +208,17 @@ export class StrictClients {
   }
 
   #run(rng: Prng, words: readonly string[]): Promise<Ended<string>> {
-    return this.#request(rng, (session, end) => runCommand(session, words, end), words.join(' '));
+    return this.#request(
+      rng,
+      (node, end) => void sendTo(node, words).then((reply) => end(isFailure(reply) ? reply : undefined, reply)),
+      words.join(' '),
+    );
   }
 
   /** Sends a request to a random running node. */
   async #request<T>(
     rng: Prng,
-    send: (session: Session, end: (failure: Failure | undefined, reply: T) => void, nowMs: number) => void,
+    send: (node: ClusterNode, end: (failure: string | undefined, reply: T) => void, nowMs: number) => void,
     what = 'a request',
   ): Promise<Ended<T>> {
     const { machines, scheduler, trace } = this.small;
@@ -224,19 +228,19 @@ export class StrictClients {
     );
     if (open.length === 0) return { by: 'nobody', start, end: start, outcome: 'nothing', reply: undefined };
     const machine = rng.pick(open);
-    const answer = await new Promise<{ failure: Failure | undefined; reply: T } | undefined>((resolve) =>
-      this.small.request(
+    const answer = await new Promise<{ failure: string | undefined; reply: T } | undefined>((resolve) =>
+      this.small.atNode(
         machine,
-        (session, end) => send(session, (failure, reply) => end({ failure, reply }), machine.nowMs),
+        (node, end) => send(node, (failure, reply) => end({ failure, reply }), machine.nowMs),
         resolve,
       ),
     );
     const { failure, reply } = answer ?? {};
-    const reason = failure && `${failure.code} ${'reason' in failure ? failure.reason : ''}`;
     // Ignore failures from a stopping node: a real server disconnects its clients first.
-    if (reason !== undefined && machine.node !== undefined)
-      this.failures.set(reason, (this.failures.get(reason) ?? 0) + 1);
-    const known: Outcome = failure === undefined ? 'done' : mayHaveWritten(failure) ? 'unknown' : 'nothing';
+    if (failure !== undefined && machine.node !== undefined)
+      this.failures.set(failure, (this.failures.get(failure) ?? 0) + 1);
+    const known: Outcome =
+      failure === undefined ? 'done' : failure.endsWith('may still persist') ? 'unknown' : 'nothing';
     const ended = {
       by: machine.host,
       start,
@@ -244,7 +248,7 @@ export class StrictClients {
       outcome: answer === undefined ? 'unknown' : known,
       reply,
     };
-    trace.line(machine.host, `${what} of ${start}: ${reason ?? ended.outcome}`);
+    trace.line(machine.host, `${what} of ${start}: ${failure ?? ended.outcome}`);
     this.#ends.push(ended);
     return ended;
   }
@@ -254,15 +258,14 @@ function adding(key: string, token: string): readonly string[] {
   return key.startsWith('t') ? ['append', key, `${token} `] : ['rpush', key, token];
 }
 
-function readList(
-  keys: Keys,
-  key: string,
-  done: (failure: Failure | undefined, tokens: readonly string[]) => void,
-): void {
-  runCommand(keys, key.startsWith('t') ? ['get', key] : ['lrange', key, '0', '-1'], (failure, reply) =>
-    done(
-      failure,
-      reply.split(' ').filter((word) => /^\d/.test(word)),
-    ),
-  );
+function reading(key: string): readonly string[] {
+  return key.startsWith('t') ? ['get', key] : ['lrange', key, '0', '-1'];
+}
+
+function tokensOf(reply = ''): string[] {
+  return reply.split(' ').filter((word) => /^\d/.test(word));
+}
+
+function errorOf(failure: Failure | undefined): string | undefined {
+  return failure && `-${failureText(failure)}`;
 }

@@ -51,7 +51,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   'a read counts voters of any epoch': {
     breaks: (t) => stubMethod(t, QuickReads.prototype, 'counts', () => true),
     foundBy: ['kill', 'cut'],
-    firstSeed: 228,
+    firstSeed: 261,
   },
   'a new voter counts before it has copied the data': {
     breaks(t) {
@@ -80,7 +80,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   'a leader keeps its epoch after losing a transaction coordinator': {
     breaks: (t) => stubMethod(t, Epochs.prototype, 'end', () => undefined),
     foundBy: ['kill', 'split'],
-    firstSeed: 5,
+    firstSeed: 6,
   },
   'a flush needs no majority': {
     breaks: (t) => stubMethod(t, Strict.prototype, 'atVoters', (change) => change()),

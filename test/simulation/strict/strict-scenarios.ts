@@ -4,7 +4,7 @@
  */
 import type { Keys } from '../../../cluster/executor/keys.js';
 import { isElastic } from '../../../cluster/membership/membership.js';
-import { runCommand } from '../fixtures/run-handler.js';
+import { call } from '../fixtures/connection.js';
 import { add, put, REFUSED, type Scenario } from '../fixtures/scenario.js';
 import { ROW } from '../fixtures/small-cluster.js';
 import type { Machine } from '../world/machine.js';
@@ -30,9 +30,9 @@ export const STRICT_SCENARIOS = {
       for (const key of [x, y]) await scenario.run(scenario.node(1), 'set', key, '100');
       let sum = 0;
       const reading = scenario.transact(scenario.node(3), [x, y], async (within) => {
-        sum = Number(await getValue(within, x));
+        sum = Number(await call(within, 'get', x));
         await scenario.sleep(100);
-        sum += Number(await getValue(within, y));
+        sum += Number(await call(within, 'get', y));
       });
       await scenario.advance(20);
       const moving = scenario.transact(scenario.node(4), [x, y], async (within) => move(within, x, y));
@@ -399,17 +399,13 @@ function nodeOf({ host, node }: Machine): NonNullable<Machine['node']> {
   return node;
 }
 
-function getValue(within: Keys, key: string): Promise<string> {
-  return new Promise((resolve) => runCommand(within, ['get', key], (_failure, observed) => resolve(observed)));
-}
-
 function move(within: Keys, from: string, to: string): void {
   add(within, from, -10);
   add(within, to, 10);
 }
 
 async function countSlowly(scenario: Scenario, within: Keys, key: string, ms: number): Promise<void> {
-  const number = Number(await getValue(within, key));
+  const number = Number(await call(within, 'get', key));
   await scenario.sleep(ms);
   put(within, key, `${number + 1}`);
 }

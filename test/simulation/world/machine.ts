@@ -27,11 +27,16 @@ const RESTART_US = 1_000_000;
 
 const HEARTBEAT_ROW = storageKey(STORAGE_KIND.meta, 0, 0, 'alive').toString('latin1');
 
-/** A node's sessions and transactions all expose its prefetcher, which therefore identifies the node. */
-const NODES = new WeakMap<Keys['prefetcher'], ClusterNode>();
+export interface OpenNode {
+  readonly node: ClusterNode;
+  readonly world: World;
+}
 
-/** Returns the node to which a session or transaction belongs. */
-export function nodeBehind({ prefetcher }: Keys): ClusterNode {
+/** A node's replica, sessions and transactions all expose its prefetcher, which therefore identifies the node. */
+const NODES = new WeakMap<Keys['prefetcher'], OpenNode>();
+
+/** Returns the node to which a replica, session or transaction belongs. */
+export function openNodeOf({ prefetcher }: Pick<Keys, 'prefetcher'>): OpenNode {
   const found = NODES.get(prefetcher);
   assert(found !== undefined, 'the keys belong to no simulated node');
   return found;
@@ -156,8 +161,9 @@ export class Machine {
       log: trace.log(this.host),
     };
     trace.line(this.host, 'starts');
-    ClusterNode.open(tampering.world?.(this, world) ?? world, store, this.#options).then(
-      (node) => this.#opened(incarnation, node),
+    const tampered = tampering.world?.(this, world) ?? world;
+    ClusterNode.open(tampered, store, this.#options).then(
+      (node) => this.#opened(incarnation, node, tampered),
       (error: unknown) => {
         if (incarnation.alive) this.#openFailed(incarnation, error);
       },
@@ -289,9 +295,9 @@ export class Machine {
     for (const notify of incarnation.onExit) notify();
   }
 
-  #opened(incarnation: Incarnation, node: ClusterNode): void {
+  #opened(incarnation: Incarnation, node: ClusterNode, world: World): void {
     node.replica.lifecycle.start();
-    NODES.set(node.replica.prefetcher, node);
+    NODES.set(node.replica.prefetcher, { node, world });
     if (!incarnation.alive) return;
     incarnation.node = node;
     incarnation.hasOpened = true;
