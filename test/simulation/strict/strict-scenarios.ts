@@ -331,18 +331,21 @@ export const STRICT_SCENARIOS = {
   },
 
   'an expired strict lock stays expired on a node whose clock is behind': {
-    expected: ['', ''],
+    expected: ['mine', '', ''],
     async run() {
       const scenario = await strictScenario();
       const [key, leader, second] = scenario.key();
-      second.skewMs = 400;
+      leader.skewMs = 400;
       await scenario.advance(SECOND_MS);
       scenario.transact(leader, [key], async (within) => {
-        const written = { tombstone: false, expiryMs: Math.round(scenario.nowMs) + 300, value: Buffer.from('mine') };
+        const written = { tombstone: false, expiryMs: Math.round(scenario.nowMs) + 600, value: Buffer.from('mine') };
         within.put(within.addressOf(DB, Buffer.from(key)), undefined, written, undefined, () => undefined);
       });
       await scenario.advance(50);
-      return [await scenario.run(second, 'get', key), await scenario.run(leader, 'get', key)];
+      const held = await scenario.run(leader, 'get', key);
+      // The deadline then has passed only by the leader's clock.
+      await scenario.advance(200);
+      return [held, await scenario.run(leader, 'get', key), await scenario.run(second, 'get', key)];
     },
   },
 
