@@ -255,7 +255,7 @@ for (const [how, disconnect] of Object.entries(DISCONNECTIONS)) {
     });
     await scenario.until('all scripts', () => scripts.every(({ answer }) => answer !== undefined));
     t.deepEqual(
-      began,
+      began.toSorted(),
       leaders.map(({ host }) => host),
     );
   });
