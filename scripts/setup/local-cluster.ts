@@ -1,11 +1,13 @@
 /** Runs a local cluster for `npm start`, with the nodes as child processes, until it receives a stop signal. */
 
-import { relative, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { HELP, orUsage } from '../harness/processes/command-line.js';
 import {
   CONSOLE_PORT_OFFSET,
   joiningNode,
+  localNode,
   localNodes,
   type NodePorts,
   PEER_PORT_OFFSET,
@@ -55,6 +57,14 @@ async function withConsole(ports: NodePorts): Promise<NodePorts> {
   const defaultPort = ports.port + CONSOLE_PORT_OFFSET;
   const [consolePort] = (await listenError(defaultPort)) === undefined ? [defaultPort] : await freePorts(1);
   return { ...ports, consolePort };
+}
+
+/** A single node grows as the seed of the others, because its flushes or indexes keep it from being a founder. */
+function nodesOf({ dir, ports, nodeArgs }: ClusterPlan): NodeProcess[] {
+  const [first, ...others] = ports;
+  const hasRun = ({ port }: NodePorts): boolean => existsSync(join(dir, `${port}`));
+  if (!hasRun(first) || others.some(hasRun)) return localNodes(dir, ports, nodeArgs);
+  return [localNode(dir, first, nodeArgs), ...others.map((other) => joiningNode(dir, other, [first], nodeArgs))];
 }
 
 function parse(argv: readonly string[]) {
@@ -211,7 +221,7 @@ async function main(): Promise<void> {
   const clusters = await Promise.all(
     plans.map(async (plan) => {
       const ports = await Promise.all(plan.ports.map(withConsole));
-      return { ...plan, ports, nodes: localNodes(plan.dir, ports, plan.nodeArgs) };
+      return { ...plan, ports, nodes: nodesOf({ ...plan, ports }) };
     }),
   );
   const [first] = clusters;

@@ -64,6 +64,32 @@ async function assertAllKeys(t: ExecutionContext, port: number): Promise<void> {
   });
 }
 
+test.serial('a single node that was flushed grows into a local cluster, and keeps its keys', async (t) => {
+  t.timeout(TEST_MS);
+  const [dir, base] = [temporaryDir(), await basePort()];
+  t.teardown(() => removeDir(dir));
+  for (const nodes of [1, 2, 2]) {
+    const { child, printed, ended } = launchLocalCluster(
+      t,
+      ['--nodes', nodes, '--base-port', base, '--dir', dir],
+      ENVIRONMENT,
+    );
+    try {
+      await waitUntil('the start ends', READY_MS, () => /Ctrl-C|Stopping/.test(printed()) || printed());
+      t.regex(printed(), /ready:/);
+      if (nodes === 1) {
+        await sendCommand(base, 'FLUSHALL');
+        for (let k = 0; k < KEYS; k++) await sendCommand(base, 'SET', `key:${k}`, `value ${k}`);
+      }
+      await waitUntilStable(base, nodes);
+      await assertAllKeys(t, base + nodes - 1);
+    } finally {
+      child.kill('SIGINT');
+      await within(ended, READY_MS);
+    }
+  }
+});
+
 test.serial(
   'the local cluster is resized with the printed join command, DYNAMO LEAVE, CLUSTER MEET and CLUSTER FORGET',
   async (t) => {
