@@ -1,6 +1,7 @@
 /** Wires up the core with strict keyspaces, which depend on each other. */
 
 import { SMALL_ELEMENTS_MAX } from '../collections/limits.js';
+import { formerClusterWait } from '../membership/lone-start.js';
 import type { AntiEntropy } from '../repair/anti-entropy/anti-entropy.js';
 import { Strict } from '../strict/strict.js';
 import type { StrictBase } from '../strict/strict-node.js';
@@ -31,6 +32,7 @@ export function assembleRequestPath(
         node: { ...quorum, ...strictBase, ...common, forest, throttle, membership },
         store,
         replicatedConfig: strictRules,
+        awaitsCluster: base.gossip && formerClusterWait(world.clock, base.gossip, () => databases.wasGreeted),
         evicts: () => replica.space.isEvicting,
         hasNoHints: () => hints.loaded && hints.count === 0,
         compare: (peer) => antiEntropy.compareAll(peer),

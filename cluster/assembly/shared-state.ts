@@ -14,6 +14,16 @@ import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND, type Queries } from '../wire/queries.js';
 import type { NodeBase } from './node-base.js';
 
+/** What a single node with its own state tells a cluster that may take it for a member with a lost disk. */
+const HARMLESS_QUERIES: ReadonlySet<number> = new Set([
+  QUERY_KIND.gossip,
+  QUERY_KIND.clock,
+  QUERY_KIND.clientPorts,
+  QUERY_KIND.keyspaces,
+  QUERY_KIND.patterns,
+  QUERY_KIND.finalizedVersion,
+]);
+
 export class SharedState {
   readonly keyspaceAgreement: KeyspaceAgreement;
   readonly portRegistry: PortRegistry;
@@ -49,6 +59,7 @@ export class SharedState {
     this.strictRules = new ReplicatedConfig(STRICT_RULES, shared, stored.strictRules);
     this.#registerQueries(queries);
     base.gossip?.refuseAdoptionWhile(() => this.#isOwn());
+    queries.isWithheld = (kind) => base.gossip?.guardsOwnState === true && !HARMLESS_QUERIES.has(kind);
     peers.onAdded((peer) => {
       peer.onReachableChange((reachable) => {
         if (reachable) this.databases.greet(peer);
@@ -69,10 +80,10 @@ export class SharedState {
 
   /** A member that has lost its disk, and has started alone, gets its cluster's state before it adopts the log. */
   #isOwn(): boolean {
-    const { databases, indexes, libraries, users } = this;
-    return (
-      !databases.wasGreeted && isOverriding(databases.current, [indexes.config.state, libraries.state, users.state])
-    );
+    const { databases, following, indexes, libraries, strictRules, users } = this;
+    if (databases.wasGreeted) return false;
+    const configs = [indexes.config, libraries, users, strictRules].map(({ state }) => state);
+    return isOverriding(databases.current, following.state, configs);
   }
 
   #registerQueries(queries: Queries): void {

@@ -110,6 +110,11 @@ export class GossipMembership implements ElasticMembership {
     this.own.hasOwnState = hasOwnState;
   }
 
+  /** See `LocalMembership.guardsOwnState`. */
+  get guardsOwnState(): boolean {
+    return this.own.guardsOwnState;
+  }
+
   /** Whether this node is alone and empty, so that it would adopt the log of a cluster. Rejects with `StoreError`. */
   async isFresh(): Promise<boolean> {
     return (await this.own.side()).flags.isFresh;

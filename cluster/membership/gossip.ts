@@ -50,7 +50,7 @@ export interface GossipParty {
 }
 
 const FOREIGN =
-  'the nodes are of different clusters: they were founded by other nodes, and neither is new and empty. A node that was used, or only flushed, needs an empty directory';
+  'the nodes are of different clusters: they were founded by other nodes, and neither is new and empty. A node that was used or flushed, or has a strict keyspace, needs an empty directory and seeds';
 const OTHER_SCHEME = 'the nodes do not agree yet on the placement with which their cluster was founded';
 
 /** This node's side, after it has given way to a node of its cluster whose founding scheme outranks its own. */

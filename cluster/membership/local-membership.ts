@@ -15,7 +15,7 @@ import { ADOPTION_HOLD_MS } from './limits.js';
 import { isSameAddress, type Member, type MemberState, type OwnershipChange } from './membership.js';
 import { foundersIdOf } from './membership-log.js';
 import type { MembershipRows, MembershipWrite } from './membership-rows.js';
-import { emptyBitmaps, type Ownership, readOwnership, withChanges } from './ownership.js';
+import { emptyBitmaps, type Ownership, readOwnership, versionOf, withChanges } from './ownership.js';
 
 const INCARNATION_BYTES = 6;
 const NOT_NEW = 'this node is not new any more';
@@ -25,6 +25,8 @@ const LAST_STAYS = 'the other members left first: this node stays as the last me
 const TOO_LATE = 'another node has already replaced the same dead node: this one joins as an additional member';
 const REJOINS = 'the cluster removed this node before its data directory was created: joining again';
 const REFOUNDED = 'the cluster was founded with another placement than this node assumed: using that of the cluster';
+const OWN_STATE =
+  'this node was flushed or changed while it ran alone, which would override its former cluster: start it with seeds and an empty directory';
 const FULL = 'the membership log is full: nodes may disagree about the members';
 
 export type MembershipWorld = Pick<World, 'clock' | 'timers' | 'random' | 'log'>;
@@ -99,6 +101,13 @@ export class LocalMembership implements GossipParty {
     return this.#changedUs;
   }
 
+  /** Whether this node is alone with its own state and expects no joining node, so that a caller may be a former peer. */
+  get guardsOwnState(): boolean {
+    return (
+      this.#offeredUs === undefined && this.hasOwnState() && isAlone(this.#view.history.events, this.#configured.id)
+    );
+  }
+
   state(): MemberState {
     return this.#isJoining ? 'joining' : this.#view.stateOf(this.#configured.id);
   }
@@ -155,6 +164,10 @@ export class LocalMembership implements GossipParty {
   }
 
   merge(delta: GossipDelta, from: GossipPeer): void {
+    if (this.guardsOwnState && this.#isFromFormerCluster(delta, from)) {
+      this.refused(from, OWN_STATE);
+      return;
+    }
     const before = this.state();
     const events = this.#view.addEvents(this.#readEvents(delta.events, from).filter(({ dot }) => dot.counter > 0));
     const ownerships = this.#readOwnerships(delta.ownerships, from).filter((received) =>
@@ -303,6 +316,23 @@ export class LocalMembership implements GossipParty {
     return removal !== undefined && removal.dot.counter < createdMs * 1000;
   }
 
+  /** A first node that has lost its disk founds the same cluster again, whose log is then older than the directory. */
+  #isFromFormerCluster(delta: GossipDelta, from: GossipPeer): boolean {
+    const createdUs = (this.#createdMs ?? Number.POSITIVE_INFINITY) * 1000;
+    return (
+      this.#readEvents(delta.events, from).some(({ dot }) => dot.counter > 0 && dot.counter < createdUs) &&
+      this.#readOwnerships(delta.ownerships, from).some((received) => this.#showsLostDisk(received))
+    );
+  }
+
+  /** A record about this node that did not come from this data directory means that the disk was lost. */
+  #showsLostDisk(received: Ownership): boolean {
+    if (received.node !== this.#configured.id) return false;
+    const own = this.#view.ownerships.get(received.node);
+    if (own?.kind === 'declared') return own.version < versionOf(received).version;
+    return own?.kind !== 'presumed' || received.kind !== 'presumed' || own.dirId !== received.dirId;
+  }
+
   #isOffered(): boolean {
     return this.#offeredUs !== undefined && this.world.clock.monotonicUs() - this.#offeredUs < ADOPTION_HOLD_MS * 1000;
   }
@@ -314,18 +344,12 @@ export class LocalMembership implements GossipParty {
     return { node: this.#configured.id, kind: 'declared', version: this.#hybridClock.next(), classes };
   }
 
-  /**
-   * Returns whether the record was new. A record about this node that did not come from this data directory means that
-   * the disk was lost.
-   */
+  /** Returns whether the record was new. */
   #mergeOwnership(received: Ownership, from: GossipPeer): boolean {
     const { ownerships } = this.#view;
     if (received.node !== this.#configured.id) return ownerships.merge(received);
-    const mark = { version: received.kind === 'declared' ? received.version : 0, dirId: '' };
-    const own = ownerships.get(received.node);
-    if (own?.kind === 'declared' && own.version >= mark.version) return false;
-    if (own?.kind === 'presumed' && received.kind === 'presumed' && own.dirId === received.dirId) return false;
-    const empty = this.#emptyOwnership(mark.version);
+    if (!this.#showsLostDisk(received)) return false;
+    const empty = this.#emptyOwnership(versionOf(received).version);
     ownerships.merge(empty);
     this.audit.logChange(
       'disk lost',

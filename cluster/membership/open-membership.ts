@@ -22,7 +22,7 @@ import { DIR_ID_BYTES, emptyBitmaps, type Ownership } from './ownership.js';
 import type { MembershipPlan } from './plan.js';
 
 const OWN_STATE =
-  'the data directory has the flushes, swaps, indexes, libraries or users of a single node, which would override those of the cluster; ' +
+  'the data directory has the flushes, swaps, indexes, libraries, users, REPLICAOF or strict keyspaces of a single node, which would override those of the cluster; ' +
   'a node must join with an empty directory (to grow a single node into a cluster, start the other nodes with this one as their seed)';
 
 /** The cluster view, this node's id, and whether it still has to join. */
@@ -131,8 +131,8 @@ async function loadInitialState(
   const events = initialEvents(world, stored, plan);
   const wasAlone = isAlone(stored.events, stored.node ?? plan.self.id);
   const gainsFounders = wasAlone && events !== stored.events && plan.founders.length > 1;
-  // A node with keys is the one that grows, and its state belongs to them.
-  if (gainsFounders && (await deps.storesOwnState()) && !(await rows.holdsKeys())) throw new StoreError(OWN_STATE);
+  // The other founders may have older keys, and may be down now.
+  if (gainsFounders && (await deps.storesOwnState())) throw new StoreError(OWN_STATE);
   const id = events === stored.events ? (stored.node ?? plan.self.id) : plan.self.id;
   const scheme = stored.events.length === 0 ? (plan.scheme ?? 'neighbours') : stored.founding.scheme;
   const view = new ClusterView(plan.partitionCount, events, scheme);

@@ -32,6 +32,8 @@ import type { StrictNode } from './strict-node.js';
 
 export interface TransitionParts {
   readonly replicatedConfig: ReplicatedConfig;
+  /** Whether this node is alone, but its former cluster may yet appear, whose rules it must not replace. */
+  readonly awaitsCluster: (() => boolean) | undefined;
   readonly evicts: () => boolean;
   /** Whether this node has delivered all its hints. */
   readonly hasNoHints: () => boolean;
@@ -143,6 +145,7 @@ export class Transition implements Bootstrap {
   async #advance(): Promise<string> {
     const { rpc, membership, queries, self } = this.node;
     const { id } = this.#rules;
+    if (id === 0 && this.parts.awaitsCluster?.()) return 'this node listens for a former cluster';
     const all = new Map<NodeId, TransitionStatus | undefined>();
     const requests = membership.nodes().map((member) => [member.id, null] as const);
     await rpc.gather(queries.turning, requests, (reply, nodeId) => all.set(nodeId, reply?.answer));

@@ -98,17 +98,19 @@ longTest('CLUSTER MEET adds a fresh node to a cluster', async (t) => {
   t.deepEqual(await tokensOf(node.port), [QUARTER, QUARTER, QUARTER, QUARTER]);
 });
 
-test.serial('CLUSTER MEET refuses a node whose flush, swap, indexes, libraries or users would prevail', async (t) => {
+test.serial('CLUSTER MEET refuses a node whose flush, swap or other shared state would prevail', async (t) => {
   const cluster = await start(t, 1);
   const { port } = cluster.node(0);
   await sendCommand(port, 'FT.CREATE', 'idx', 'PREFIX', '1', 'doc:', 'SCHEMA', 'n', 'NUMERIC');
   await sendCommand(port, 'HSET', 'doc:1', 'n', '1');
+  const [unused] = await portPairs(1);
   for (const command of [
     ['FLUSHALL'],
     ['SWAPDB', '0', '1'],
     ['FT.CREATE', 'idx', 'PREFIX', '1', 'other:', 'SCHEMA', 'n', 'NUMERIC'],
     ['FUNCTION', 'FLUSH'],
     ['ACL', 'SETUSER', 'app', 'off'],
+    ['REPLICAOF', '127.0.0.1', `${unused.port}`],
   ]) {
     const { node, peerPort } = await cluster.startAlone();
     t.is(await sendCommand(node.port, ...command), 'OK');
@@ -117,6 +119,20 @@ test.serial('CLUSTER MEET refuses a node whose flush, swap, indexes, libraries o
     cluster.forget(node);
   }
   t.deepEqual(await sendCommand(port, 'FT.SEARCH', 'idx', '*', 'NOCONTENT'), [1, 'doc:1']);
+});
+
+test.serial('CLUSTER MEET refuses a node whose strict rules would prevail', async (t) => {
+  const cluster = await start(t, 1, ['--strict', 'yes']);
+  const { port } = cluster.node(0);
+  const { node, peerPort } = await cluster.startAlone();
+  for (const each of [port, node.port])
+    await waitUntil(
+      'keys are strict',
+      TIMEOUT_MS,
+      async () => (await infoField(each, 'dynamo', 'strict_state')) === 'on' || 'not yet',
+    );
+  await sendCommand(port, 'SET', 'key', 'value');
+  t.regex(await meet(port, node.port, peerPort), /has a strict keyspace/);
 });
 
 test.serial(
@@ -146,15 +162,19 @@ test.serial('the directory of a flushed standalone node starts neither with seed
     await node.ready(0, READY_MS);
     return node;
   };
-  const standalone = await started(options.args.toSpliced(options.args.indexOf('--cluster-secret-file'), 2));
+  const withoutSecret = options.args.toSpliced(options.args.indexOf('--cluster-secret-file'), 2);
+  const standalone = await started(withoutSecret);
   t.is(await sendCommand(own.port, 'FLUSHALL'), 'OK');
   await standalone.kill();
   const [, seedPort] = /@(\d+)/.exec(String(await sendCommand(cluster.node(0).port, 'CLUSTER', 'NODES'))) ?? [];
-  for (const joining of [
-    ['--peers', ...[own, other].map(({ port, peerPort }) => `127.0.0.1:${port}@${peerPort}`)],
-    ['--seeds', `127.0.0.1:${seedPort}`],
-  ])
-    await t.throwsAsync(started([...options.args, ...joining]), { message: /must join with an empty directory/ });
+  const peers = ['--peers', ...[own, other].map(({ port, peerPort }) => `127.0.0.1:${port}@${peerPort}`)];
+  const refusal = { message: /must join with an empty directory/ };
+  for (const joining of [peers, ['--seeds', `127.0.0.1:${seedPort}`]])
+    await t.throwsAsync(started([...options.args, ...joining]), refusal);
+  const filled = await started(withoutSecret);
+  t.is(await sendCommand(own.port, 'SET', 'key', 'value'), 'OK');
+  await filled.kill();
+  await t.throwsAsync(started([...options.args, ...peers]), refusal);
 });
 
 longTest('a join resumes after the joining node, and then a source node, is killed', async (t) => {

@@ -4,6 +4,8 @@
 import assert from 'node:assert';
 import test from 'ava';
 import { isElastic } from '../../../cluster/membership/membership.js';
+import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
+import { rowKey } from '../../../cluster/replicated-config/config-row.js';
 import { copyReportOf, stopObstacleOf } from '../../../server/monitoring/cluster/stop-check.js';
 import { byMode, SEED } from '../../run-mode.js';
 import { REFUSED, Scenario } from '../fixtures/scenario.js';
@@ -144,17 +146,66 @@ test.serial('a node that joins a healthy cluster does not refill, and no copy is
 });
 
 test.serial('the first node of a grown cluster does not serve as an empty cluster after losing its disk', async (t) => {
-  const scenario = await begin([LOGGED], 1);
+  const scenario = await grown(LOGGED);
   const first = scenario.node(1);
-  await scenario.run(first, 'set', 'key', 'value');
-  scenario.join();
-  await until(scenario, () => scenario.node(2).node?.copies.own(3).length === 8 && shortAt(first) === 0);
   await scenario.emptyDisk(first, DETECTED_MS);
   await until(scenario, () => first.node !== undefined);
   await scenario.waitFor(first.node?.whenClusterKnown() ?? Promise.resolve());
   t.not(await scenario.tryRun(first, 'get', 'key'), '');
   await until(scenario, () => stateOf(first) === 'ready');
   t.is(await scenario.run(first, 'get', 'key'), 'value');
+});
+
+/** A first node with a key, and a second that has joined it. */
+async function grown(keyspace: KeyspaceRow): Promise<Scenario> {
+  const scenario = await begin([keyspace], 1);
+  await scenario.run(scenario.node(1), 'set', 'key', 'value');
+  scenario.join();
+  await until(scenario, () => scenario.node(2).node?.copies.own(3).length === 8 && shortAt(scenario.node(1)) === 0);
+  return scenario;
+}
+
+test.serial('a first node that is flushed while it runs alone on a new disk does not flush its cluster', async (t) => {
+  const scenario = await grown(LOGGED);
+  const [first, second] = scenario.machines;
+  scenario.cutOff(first);
+  await scenario.emptyDisk(first, DETECTED_MS);
+  await until(scenario, () => first.node !== undefined);
+  await scenario.flush(first);
+  scenario.heal();
+  await scenario.advance(4 * DETECTED_MS);
+  t.is(second.node?.databases.stamp, 0);
+  await scenario.emptyDisk(first, DETECTED_MS);
+  await until(scenario, () => first.node?.membership.nodes().length === 2 && stateOf(first) === 'ready');
+  t.deepEqual(await scenario.readEverywhere('key'), ['value', 'value']);
+});
+
+test.serial('a first node returns on a copy of its disk from before it grew, although that has a flush', async (t) => {
+  const scenario = await begin([LOGGED], 1);
+  const first = scenario.node(1);
+  await scenario.flush(first);
+  const copy = first.snapshotDisk();
+  await scenario.advance(DETECTED_MS);
+  scenario.join();
+  await until(scenario, () => scenario.node(2).node?.copies.own(3).length === 8 && shortAt(first) === 0);
+  await scenario.run(first, 'set', 'key', 'value');
+  first.crash('power');
+  first.replaceDisk(copy);
+  first.start();
+  await until(scenario, () => first.node?.membership.nodes().length === 2 && stateOf(first) === 'ready');
+  t.deepEqual(await scenario.readEverywhere('key'), ['value', 'value']);
+});
+
+test.serial('a first node that has lost its disk leaves the strict rules of its cluster alone', async (t) => {
+  const scenario = await grown({ ...LOGGED, strict: true });
+  const [first, second] = scenario.machines;
+  const rules = () => second.disk?.rows.get(rowKey('strict keyspaces').toString('latin1'));
+  const before = rules();
+  t.not(before, undefined);
+  await scenario.emptyDisk(first, DETECTED_MS);
+  await until(scenario, () => first.node?.membership.nodes().length === 2);
+  await scenario.advance(DETECTED_MS);
+  t.deepEqual(rules(), before);
 });
 
 test.serial('with one node down, another can stop exactly if they share no partition', async (t) => {
