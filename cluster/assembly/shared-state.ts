@@ -59,7 +59,7 @@ export class SharedState {
     this.strictRules = new ReplicatedConfig(STRICT_RULES, shared, stored.strictRules);
     this.#registerQueries(queries);
     base.gossip?.refuseAdoptionWhile(() => this.#isOwn());
-    queries.isWithheld = (kind) => base.gossip?.guardsOwnState === true && !HARMLESS_QUERIES.has(kind);
+    queries.isWithheld = (kind, from) => !HARMLESS_QUERIES.has(kind) && base.gossip?.withholdsFrom(from) === true;
     peers.onAdded((peer) => {
       peer.onReachableChange((reachable) => {
         if (reachable) this.databases.greet(peer);

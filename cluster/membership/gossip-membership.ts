@@ -75,6 +75,7 @@ export class GossipMembership implements ElasticMembership {
       ({ host, port }) => !isSameAddress({ host, peerPort: port }, plan.self),
     );
     own.onUpdate(() => this.#rounds.scheduleSoon());
+    own.onUnfit = () => this.#onDuplicate();
   }
 
   get self(): Member {
@@ -110,9 +111,9 @@ export class GossipMembership implements ElasticMembership {
     this.own.hasOwnState = hasOwnState;
   }
 
-  /** See `LocalMembership.guardsOwnState`. */
-  get guardsOwnState(): boolean {
-    return this.own.guardsOwnState;
+  /** See `LocalMembership.withholdsFrom`. */
+  withholdsFrom(caller: NodeId): boolean {
+    return this.own.withholdsFrom(caller);
   }
 
   /** Whether this node is alone and empty, so that it would adopt the log of a cluster. Rejects with `StoreError`. */

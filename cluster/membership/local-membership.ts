@@ -26,7 +26,8 @@ const TOO_LATE = 'another node has already replaced the same dead node: this one
 const REJOINS = 'the cluster removed this node before its data directory was created: joining again';
 const REFOUNDED = 'the cluster was founded with another placement than this node assumed: using that of the cluster';
 const OWN_STATE =
-  'this node was flushed or changed while it ran alone, which would override its former cluster: start it with seeds and an empty directory';
+  'a cluster counts this node as a member, but it was flushed or changed while it ran alone, which would override that cluster: stopping. ' +
+  'If that cluster has the data, start this node with seeds and an empty directory; otherwise stop that cluster';
 const FULL = 'the membership log is full: nodes may disagree about the members';
 
 export type MembershipWorld = Pick<World, 'clock' | 'timers' | 'random' | 'log'>;
@@ -50,6 +51,9 @@ export class LocalMembership implements GossipParty {
   readonly audit: Audit;
   /** Whether this node has replicated state, such as a flush, that would override that of a cluster which it joins. */
   hasOwnState: () => boolean = () => false;
+  /** Called when this node must stop, because its cluster counts on it but cannot take it back. */
+  onUnfit: () => void = () => undefined;
+  readonly #callers = new Set<NodeId>();
   readonly #rows: MembershipRows;
   readonly #configured: Member;
   readonly #classes: readonly number[];
@@ -101,11 +105,14 @@ export class LocalMembership implements GossipParty {
     return this.#changedUs;
   }
 
-  /** Whether this node is alone with its own state and expects no joining node, so that a caller may be a former peer. */
-  get guardsOwnState(): boolean {
-    return (
-      this.#offeredUs === undefined && this.hasOwnState() && isAlone(this.#view.history.events, this.#configured.id)
-    );
+  /**
+   * Call for a query that only a member would send. Its cluster may be one that has lost this node's disk, and must not
+   * get the state that this node has made alone. Gossip tells that cluster from a joining node.
+   */
+  withholdsFrom(caller: NodeId): boolean {
+    if (!this.#guardsOwnState()) return false;
+    this.#callers.add(caller);
+    return true;
   }
 
   state(): MemberState {
@@ -154,7 +161,8 @@ export class LocalMembership implements GossipParty {
   }
 
   refused(from: GossipPeer, reason: string): void {
-    this.audit.refused('gossip', from.id, from.address, reason);
+    if (this.#callers.has(from.id) && this.#guardsOwnState()) this.#stayOut(from);
+    else this.audit.refused('gossip', from.id, from.address, reason);
   }
 
   /** Logs a store failure for the operator. Any other error is a bug and is rethrown. */
@@ -164,8 +172,8 @@ export class LocalMembership implements GossipParty {
   }
 
   merge(delta: GossipDelta, from: GossipPeer): void {
-    if (this.guardsOwnState && this.#isFromFormerCluster(delta, from)) {
-      this.refused(from, OWN_STATE);
+    if (this.#guardsOwnState() && this.#isFromFormerCluster(delta, from)) {
+      this.#stayOut(from);
       return;
     }
     const before = this.state();
@@ -314,6 +322,17 @@ export class LocalMembership implements GossipParty {
     if (createdMs === undefined || createdMs > this.world.clock.nowMs() || !this.#view.isRemoved(id)) return false;
     const removal = this.#view.lastRemovalOf(id);
     return removal !== undefined && removal.dot.counter < createdMs * 1000;
+  }
+
+  #guardsOwnState(): boolean {
+    return (
+      this.#offeredUs === undefined && this.hasOwnState() && isAlone(this.#view.history.events, this.#configured.id)
+    );
+  }
+
+  #stayOut(from: GossipPeer): void {
+    this.audit.refused('join', this.#configured.id, from.address, OWN_STATE);
+    this.onUnfit();
   }
 
   /** A first node that has lost its disk founds the same cluster again, whose log is then older than the directory. */

@@ -5,7 +5,7 @@ import { Cluster, Redis } from 'ioredis';
 import { localNode } from '../../scripts/harness/processes/local-nodes.js';
 import { NodeProcess } from '../../scripts/harness/processes/node-process.js';
 import { connectedPeers, infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
-import { pause, waitUntil } from '../../scripts/harness/processes/wait.js';
+import { pause, waitUntil, within } from '../../scripts/harness/processes/wait.js';
 import { Primaries } from '../../scripts/verify/chaos/replica-digests.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
@@ -150,6 +150,29 @@ test.serial(
     t.is(await connectedPeers(node.port), 1);
   },
 );
+
+test.serial('a member that is flushed while it runs alone on a new disk stops when its cluster appears', async (t) => {
+  const cluster = await start(t, 1);
+  const first = cluster.node(0);
+  const { node, peerPort } = await cluster.startAlone();
+  t.is(await sendCommand(first.port, 'SET', 'key', 'value'), 'OK');
+  t.is(await meet(first.port, node.port, peerPort), 'OK');
+  await first.ready(1, READY_MS);
+  await Promise.all([first.kill(), node.kill()]);
+  rmSync(dirOf(node), { recursive: true });
+  const ended = node.launch();
+  await node.ready(0, READY_MS);
+  t.is(await sendCommand(node.port, 'FLUSHALL'), 'OK');
+  void first.launch();
+  t.truthy(await within(ended, TIMEOUT_MS));
+  rmSync(dirOf(node), { recursive: true });
+  await cluster.revive(1);
+  await waitUntil(
+    'the key is read',
+    TIMEOUT_MS,
+    async () => (await sendCommand(first.port, 'GET', 'key')) === 'value' || 'lost',
+  );
+});
 
 test.serial('the directory of a flushed standalone node starts neither with seeds nor as a founder', async (t) => {
   const cluster = await start(t, 1);
