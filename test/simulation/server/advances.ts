@@ -1,11 +1,15 @@
 /** Advances the time of a simulated cluster, as `advanceTime()` of `server/docs/embedding.md` does. */
 import { ADVANCE_PHASES, type TimeAdvance } from '../../../cluster/services/time-advance.js';
+import type { Burst } from './faults.js';
 import type { Stage } from './stage.js';
 
 /** How long a request to a node's process takes. */
 const REQUEST_US_MAX = 2_000;
+/** Beyond a lease, a lock's timeout, the longest job, and the retention of hints and tombstones. */
+const ADVANCES_MS = [200, 5_000, 3_600_000, 3_000_000_000];
 /** That the jump comes just before a node's reading of its clock, and so in the middle of its work. */
 const JUMP_CHANCE = 0.1;
+const BURST_US = 12_000;
 
 /** By run, the end of its last advance. */
 const lastAdvances = new WeakMap<Stage, Promise<void>>();
@@ -15,6 +19,20 @@ export function advanceTime(stage: Stage, ms: number): Promise<void> {
   const advanced = Promise.resolve(lastAdvances.get(stage)).then(() => advance(stage, ms));
   lastAdvances.set(stage, advanced);
   return advanced;
+}
+
+/** The time that the nodes showed at a time of the simulator. */
+export function shownUs({ advances }: Stage, us: number): number {
+  return us + 1_000 * (advances.findLast(({ atUs }) => atUs <= us)?.totalMs ?? 0);
+}
+
+/** A burst does not wait for its advance, which a paused node delays. */
+export function withAdvances(stage: Stage, burst: Burst): Burst {
+  const { random } = stage;
+  return (machines) => {
+    void stage.sleep(random.below(BURST_US)).then(() => advanceTime(stage, random.pick(ADVANCES_MS)));
+    return burst(machines);
+  };
 }
 
 async function advance(stage: Stage, ms: number): Promise<void> {

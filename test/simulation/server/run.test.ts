@@ -9,7 +9,7 @@ import { simulateServer } from './run.js';
 const SEEDS = byMode(12, 150);
 const REPEATED_SEEDS = byMode(3, 10);
 /** One of the few seeds that kill a sender between two messages of a record. */
-const PARTIAL_COMMIT_SEED = 251;
+const PARTIAL_COMMIT_SEED = 342;
 const STEP_DOWN_SEED = 1_100_063;
 
 test.serial(`the server keeps its guarantees under the faults of ${SEEDS} seeds`, async (t) => {

@@ -1,9 +1,10 @@
 /**
  * One run of the whole server. The seed draws a configuration, a few workloads, and up to three successive faults, a
- * slow node, or the loss of a zone or a machine.
+ * slow node, or the loss of a zone or a machine. In some runs, the time advances by up to a month during each burst.
  */
 
 import { Prng } from '../world/prng.js';
+import { withAdvances } from './advances.js';
 import { buffered, drawConfiguration } from './configuration.js';
 import { drawDomains, loseDomain } from './domain-faults.js';
 import { drawFaults, injectFault } from './faults.js';
@@ -43,6 +44,7 @@ const WORKLOADS = WEIGHTS.flatMap(([create, weight]) => Array.from({ length: wei
 const BUFFERED_SEED_PERIOD = 3;
 const DOMAIN_SEED_PERIOD = 4;
 const SLOW_SEED_PERIOD = 23;
+const ADVANCED_SEED_PERIOD = 11;
 
 function drawWorkloads(random: Prng): CreateWorkload[] {
   return [...new Set(Array.from({ length: random.pick([1, 1, 1, 2, 3]) }, () => random.pick(WORKLOADS)))];
@@ -69,7 +71,8 @@ export function simulateServer({ seed, print }: RunOptions): Promise<ServerResul
   const workloads = drawWorkloads(random);
   // Such runs are rare, and have a write path of their own for `SET`.
   if (configuration !== durable && durable.keyspace.n === 1) workloads.push(registers);
-  return runWorkloads({ random, configuration, faults, workloads, print }, async (stage, burst) => {
+  return runWorkloads({ random, configuration, faults, workloads, print }, async (stage, plainBurst) => {
+    const burst = seed % ADVANCED_SEED_PERIOD === 0 ? withAdvances(stage, plainBurst) : plainBurst;
     if (stage.random.chance(0.5)) await burst();
     for (const kind of faults) await injectFault(stage, kind, burst);
     for (let left = faults.length === 0 ? 4 : stage.random.below(2); left > 0; left--) await burst();

@@ -81,7 +81,8 @@ export class ServerCluster {
   add(): Machine {
     const { cluster, machines } = this.small;
     const machine = cluster.add({ seeds: machines });
-    machine.options = { ...machine.options, background: machines[0].options.background };
+    const { advancedMs, background } = machines[0].options;
+    machine.options = { ...machine.options, advancedMs, background };
     return machine;
   }
 

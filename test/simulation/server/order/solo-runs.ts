@@ -5,7 +5,7 @@ import type { NodeFaultKind } from '../reply-checker.js';
 import type { CreateWorkload } from '../run-workloads.js';
 import { cacheOutage } from '../workloads/cache-outage.js';
 import { evictedKeys } from '../workloads/evicted-keys.js';
-import { expiryEvents } from '../workloads/expiry-events.js';
+import { advancedTime, expiryEvents } from '../workloads/expiry-events.js';
 import { failingLeaders } from '../workloads/failing-leaders.js';
 import { fullMemory } from '../workloads/full-memory.js';
 import { leasedReads, withLeases } from '../workloads/leased-reads.js';
@@ -39,6 +39,7 @@ export const SOLO_RUNS: readonly SoloRun[] = [
   { create: fullMemory, percent: 1, settings: () => ({ backgroundRate: 50 }), faults: [] },
   { create: failingLeaders, percent: 6, settings: withSpareNode, faults: ['crash', 'crash', 'pause'] },
   { create: leasedReads, percent: 6, settings: withLeases, faults: [] },
+  { create: advancedTime, percent: 3, ...WITH_CLOCK },
 ];
 
 /** Uses a generator of its own, so that the table does not affect the runs of other seeds. */

@@ -9,7 +9,8 @@ redis.call('SET', KEYS[2], (redis.call('GET', KEYS[2]) or 0) + ARGV[1])
 return 1`;
 /** Larger than any reply that can be recovered. The reply to `APPEND` is only its length. */
 const LARGE_STRING_BYTES = 70_000;
-const TTL_S = 1_000_000;
+/** Outlasts the advances of time in a run. */
+const TTL_S = 1_000_000_000;
 
 export function counters(stage: Stage): Workload {
   const { random } = stage;

@@ -1,7 +1,16 @@
 /** Each expiry that a history implies is announced once, and nothing else is. */
+import { advanceTime } from '../advances.js';
 import { WHOLE_KEY } from '../order/model-database.js';
 import type { Stage, Workload } from '../stage.js';
-import { checkTimed, playTimed, readTimed, type TimedHistory } from './timed-histories.js';
+import {
+  ADVANCED_TIME,
+  checkTimed,
+  type Pace,
+  playTimed,
+  REAL_TIME,
+  readTimed,
+  type TimedHistory,
+} from './timed-histories.js';
 
 /** Includes a channel for each hash field. */
 export const EVENT_CLASSES = 'KEAI';
@@ -11,6 +20,18 @@ const EVENT_US_MAX = 2_500_000;
 const FIRST_EVENT_US_MAX = 6_000_000;
 
 export function expiryEvents(stage: Stage): Workload {
+  return eventsAt(stage, REAL_TIME, async (enabledUs) => {
+    await stage.sleep(Math.max(EVENT_US_MAX, enabledUs + FIRST_EVENT_US_MAX - stage.nowUs));
+  });
+}
+
+/** Once an advance has ended, its events have been sent. */
+export function advancedTime(stage: Stage): Workload {
+  return eventsAt(stage, ADVANCED_TIME, () => advanceTime(stage, 2 * Math.max(...ADVANCED_TIME.ttlsMsMax)));
+}
+
+/** `outlastTtls` resolves when the last event is due. */
+function eventsAt(stage: Stage, pace: Pace, outlastTtls: (enabledUs: number) => Promise<void>): Workload {
   const finished: TimedHistory[] = [];
   /** By key, the field of each event, or `WHOLE_KEY`. */
   const announced = new Map<string, string[]>();
@@ -37,18 +58,19 @@ export function expiryEvents(stage: Stage): Workload {
       enabledUs = stage.nowUs;
     },
     async step(client) {
-      const timed = await playTimed(stage, client, stage.keys('k', 2));
+      const timed = await playTimed(stage, client, stage.keys('k', 2), pace);
       // `hexpired` can be lost or duplicated when the key's leader changes.
       if (timed && !(timed.hasFields && stage.movesLeaders)) finished.push(timed);
     },
     async check(client) {
       // A node that has joined has only just enabled them.
       if (stage.configuration.isElastic) enabledUs = stage.nowUs;
-      await stage.sleep(Math.max(EVENT_US_MAX, enabledUs + FIRST_EVENT_US_MAX - stage.nowUs));
-      for (const timed of finished) {
+      await outlastTtls(enabledUs);
+      const events = finished.map((timed) => timed.keys.map((key) => eventsOf(key, timed)));
+      for (const [at, timed] of finished.entries()) {
         const { keys, history } = timed;
         const request = { connection: 'subscriber', sequence: 1, sentUs: stage.nowUs, endedUs: stage.nowUs + 1 };
-        const replies = keys.map((key) => eventsOf(key, timed));
+        const replies = events[at];
         history.push({ ...request, form: 'events', commands: keys.map((key) => ['EXISTS', key]), replies });
         await readTimed(client, timed, 'G');
         checkTimed(stage, timed);

@@ -1,4 +1,5 @@
 /** Histories in which keys and hash fields expire while commands wait. They need exact clocks and no faults. */
+import { advanceTime, shownUs } from '../advances.js';
 import type { Client } from '../client.js';
 import { checkHistory } from '../order/history-checker.js';
 import type { Words } from '../order/model-database.js';
@@ -18,6 +19,9 @@ const REQUESTS_MAX = 12;
 /** Renewals and reads are sent within this time of a deadline. */
 const NEAR_US = 4_000;
 const READS_PER_CLIENT = 3;
+/** Around the skew of clocks, and below and above the longest job. */
+const ADVANCED_TTLS_MS_MAX = [800, 600_000, 400_000_000];
+const ADVANCING_US_MAX = 30_000;
 
 const { field: FIELD_FAMILY, ...KEY_FAMILIES } = EXPIRING;
 
@@ -93,6 +97,32 @@ const raceWithDeadline: TimedPlay = async (stage, timed) => {
   ]);
 };
 
+/** The time advances beyond the deadlines, while jobs that began before still hold their keys. */
+const mixDuringAdvances: TimedPlay = async (stage, timed) => {
+  const { random } = stage;
+  const { key, keys, hasFields, ttlMsMax, recorders } = timed;
+  const race = hasFields ? RACES.field : RACES.key;
+  const families = random.chance(0.5) ? [race] : hasFields ? [FIELD_FAMILY] : stage.someOf(Object.values(KEY_FAMILIES));
+  const source = { random, keys, draw: commandsFrom(random, keys, families, ttlMsMax) };
+  await recorders[0].command(commandsFrom(random, [key], [[race[0]]], ttlMsMax)());
+  await Promise.all([
+    mixRequests(stage, recorders, source, { requestsMax: REQUESTS_MAX, thinkUsMax: [ADVANCING_US_MAX / 3] }),
+    stage.sleep(random.below(ADVANCING_US_MAX / 3)).then(() => advanceTime(stage, random.below(2 * ttlMsMax))),
+    ...Array.from({ length: random.below(3) }, () => obstruct(stage, timed, ADVANCING_US_MAX / 3, ADVANCING_US_MAX)),
+  ]);
+};
+
+/** The longest TTLs from which a history draws one, and its ways to let them pass. */
+export interface Pace {
+  readonly ttlsMsMax: readonly number[];
+  readonly plays: readonly TimedPlay[];
+}
+export const REAL_TIME: Pace = {
+  ttlsMsMax: TTLS_MS_MAX,
+  plays: [mixBehindObstacles, mixBehindObstacles, raceWithDeadline],
+};
+export const ADVANCED_TIME: Pace = { ttlsMsMax: ADVANCED_TTLS_MS_MAX, plays: [mixDuringAdvances] };
+
 /** Reads the keys of a history with a connection that takes no other part in it. */
 export async function readTimed(
   client: Client,
@@ -111,13 +141,19 @@ export async function readTimed(
 
 /** Returns whether one Redis explains the history. */
 export function checkTimed(stage: Stage, { keys, history }: TimedHistory): boolean {
-  const { violation } = checkHistory({}, history, { hasClock: true });
+  const seen = history.map((op) => ({ ...op, sentUs: shownUs(stage, op.sentUs), endedUs: shownUs(stage, op.endedUs) }));
+  const { violation } = checkHistory({}, seen, { hasClock: true });
   reportHistory(stage, keys, violation);
   return violation === undefined;
 }
 
 /** Returns the history, unless it is wrong. */
-export async function playTimed(stage: Stage, first: Client, keys: Words): Promise<TimedHistory | undefined> {
+export async function playTimed(
+  stage: Stage,
+  first: Client,
+  keys: Words,
+  pace: Pace,
+): Promise<TimedHistory | undefined> {
   const { random } = stage;
   const clients = await stage.connectUsers(random.between(3, 5));
   const history: Operation[] = [];
@@ -125,17 +161,17 @@ export async function playTimed(stage: Stage, first: Client, keys: Words): Promi
     keys,
     key: keys[0],
     hasFields: random.chance(0.3),
-    ttlMsMax: random.pick(TTLS_MS_MAX),
+    ttlMsMax: random.pick(pace.ttlsMsMax),
     origins: clients.map(({ machine }) => machine),
     history,
     recorders: clients.map((client, at) => new Recorder(client, 'ABCDE'[at], history)),
   };
-  await random.pick([mixBehindObstacles, mixBehindObstacles, raceWithDeadline])(stage, timed);
+  await random.pick(pace.plays)(stage, timed);
   await readTimed(first, timed, 'F');
   for (const client of clients) client.close();
   return checkTimed(stage, timed) ? timed : undefined;
 }
 
 export function shortTtls(stage: Stage): Workload {
-  return { step: (client) => playTimed(stage, client, stage.keys('k', 2)) };
+  return { step: (client) => playTimed(stage, client, stage.keys('k', 2), REAL_TIME) };
 }
