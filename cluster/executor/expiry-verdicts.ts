@@ -24,6 +24,8 @@ export interface Expiry {
   /** Whether a write has replaced the deadline. Called when the holder has read the key. */
   isSuperseded?(): boolean;
   announce(): void;
+  /** Called in place of `announce` if this node does not lead the key when the holder unlocks. */
+  refer?(): void;
 }
 
 interface LockedExpiries {
@@ -102,10 +104,17 @@ export class ExpiryVerdicts {
     this.table.beforeUnlock(name, () => {
       // Reading the replica can make it notice a further expiry, so the loop comes last.
       if (locked.hidden !== undefined) this.#reportRemoval(address, locked.hidden, locked.passedMs);
-      for (const expiry of locked.undecided) if (expiry.isStored()) expiry.announce();
+      for (const expiry of locked.undecided) if (expiry.isStored()) this.#settle(address, expiry);
       this.#locked.delete(name);
     });
     return locked;
+  }
+
+  /** The holder may have waited in vain to lead the key, while a job at the leader has replaced the deadline. */
+  #settle(address: Address, expiry: Expiry): void {
+    const { quorum } = this;
+    if (expiry.refer === undefined || quorum.leaders.canLead(placementOf(quorum, address), address)) expiry.announce();
+    else expiry.refer();
   }
 
   #reportRemoval(address: Address, hiddenBefore: VersionVector, passedMs: number): void {

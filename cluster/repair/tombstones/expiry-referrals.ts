@@ -172,7 +172,8 @@ export class ExpiryReferrals {
     const { address, expiryMs } = key;
     const announce = (): void => this.notifier.keyExpired(address, expiryMs);
     const isStored = (): boolean => this.#isStored(key);
-    this.verdicts.decide(address, { expiryMs, isStored, isSuperseded: () => !isStored(), announce });
+    const refer = (): void => this.#open(key);
+    this.verdicts.decide(address, { expiryMs, isStored, isSuperseded: () => !isStored(), announce, refer });
   }
 
   /** Whether the deadline has passed here, and no write has replaced it. */

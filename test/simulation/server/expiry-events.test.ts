@@ -201,6 +201,10 @@ const RACES: Readonly<Record<string, Parameters<typeof simulateOrder>[0]>> = {
     seed: 2_000_382,
     orderWorkload: 'expiryEvents',
   },
+  'a node that has locked a key without coming to lead it announces no expiry': {
+    seed: 56,
+    orderWorkload: 'advancedTime',
+  },
 };
 
 for (const [title, run] of Object.entries(RACES))
