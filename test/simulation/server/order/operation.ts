@@ -78,7 +78,8 @@ export function partsOf(op: Operation, { isFullOrder }: Rules): Operation[] {
  * advance the key's clock, unless they find that something has expired.
  */
 export function apply(state: State, op: Operation, rules: Rules): State[] {
-  const keys = [...new Set(keysIn(op))];
+  // An aborted transaction runs no command, so it need not wait for their keys.
+  const keys = [...new Set(op.replies === null && op.watched?.length ? op.watched : keysIn(op))];
   const request = rules.hasClock ? { minMs: msOf(op.sentUs), maxMs: msOf(op.endedUs) } : { minMs: 0, maxMs: 0 };
   const bounds = notBefore(request, Math.max(...keys.map((key) => state.clocksMs[key] ?? 0)));
   if (op.form === 'lock') {

@@ -35,3 +35,8 @@ for (const [seed, behaviour] of [
     t.deepEqual((await simulateOrder({ seed })).violations, []);
   });
 }
+
+test.serial('the order checks let a transaction abort while a key that it does not watch is locked', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  t.deepEqual((await simulateOrder({ seed: 185, orderWorkload: 'advancedTime' })).violations, []);
+});
