@@ -75,6 +75,7 @@ export class Loopback {
           prefetcher: { value: { expect: () => undefined, fetch: () => undefined, fetchToRead: () => undefined } },
           prefetch: { value: () => 0 },
           storedDatabase: { value: () => 0 },
+          swapReadTime: { value: () => 0 },
         }),
       openLogin: () => login,
       rejectionFor: () => undefined,
