@@ -127,7 +127,7 @@ class JoiningNode implements GossipParty {
     if (learned.id !== self.id || learned.view.lastRemovalOf(self.id) !== undefined) this.known = learned;
   }
 
-  offerHistory(): string {
+  async offerHistory(): Promise<string> {
     return 'this node has no membership log to offer yet';
   }
 

@@ -42,6 +42,8 @@ export interface InitialMembership {
   readonly classes: readonly number[];
   /** When the node started on its empty data directory, if known. */
   readonly createdMs: number | undefined;
+  /** Whether an earlier process has offered the log of this single node to a joining node. */
+  readonly wasOffered: boolean;
   /** False while the cluster is known to admit nodes that lack neighbour placement. */
   readonly allowsNeighbours: () => boolean;
 }
@@ -71,6 +73,8 @@ export class LocalMembership implements GossipParty {
   #isAdopting = false;
   /** Monotonic time at which the log was last offered to another node for adoption. */
   #offeredUs: number | undefined;
+  /** Whether a joining node may call, also after a restart. It needs this node's state before it serves clients. */
+  #wasOffered: boolean;
   /** Serializes local changes. */
   #queue: Promise<void> = Promise.resolve();
 
@@ -82,6 +86,7 @@ export class LocalMembership implements GossipParty {
     this.#configured = self;
     this.#classes = [...new Set(start.classes)];
     this.#createdMs = start.createdMs;
+    this.#wasOffered = start.wasOffered;
     this.#allowsNeighbours = start.allowsNeighbours;
     this.#view = view;
     this.#isJoining = start.isJoining;
@@ -154,9 +159,13 @@ export class LocalMembership implements GossipParty {
 
   // This node still looks like a single node until the adopter has joined. It must not join a third node in that time,
   // or the adopter would be left in a cluster without its founder.
-  offerHistory(view: ClusterView): string | undefined {
+  async offerHistory(view: ClusterView): Promise<string | undefined> {
     if (this.#isAdopting || view !== this.#view) return NOT_NEW;
     this.#offeredUs = this.world.clock.monotonicUs();
+    if (!isAlone(view.history.events, this.#configured.id)) return undefined;
+    this.#wasOffered = true;
+    // A node with a full disk must still be able to grow.
+    await this.#rows.markOffered().catch((error) => this.logStoreError(error, 'an offer to join could not be stored'));
     return undefined;
   }
 
@@ -325,9 +334,7 @@ export class LocalMembership implements GossipParty {
   }
 
   #guardsOwnState(): boolean {
-    return (
-      this.#offeredUs === undefined && this.hasOwnState() && isAlone(this.#view.history.events, this.#configured.id)
-    );
+    return !this.#wasOffered && this.hasOwnState() && isAlone(this.#view.history.events, this.#configured.id);
   }
 
   #stayOut(from: GossipPeer): void {

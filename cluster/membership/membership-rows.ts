@@ -13,6 +13,7 @@
  *
  * The metadata row `neighbours` exists if the cluster was founded with that placement. Its u8 is 1 while the choice is
  * tentative, and 0 afterwards. Earlier releases would report it as damaged among the rows above.
+ * The metadata row `offered` exists once this node, while alone, has offered its log to a joining node.
  */
 
 import { pagesOf } from '../background/store-pages.js';
@@ -38,6 +39,7 @@ const KEY = {
   node: rowKey('node'),
   entering: rowKey('entering'),
   neighbours: storageKey(STORAGE_KIND.meta, 0, 0, 'neighbours'),
+  offered: storageKey(STORAGE_KIND.meta, 0, 0, 'offered'),
 } as const;
 
 /** The membership state loaded from disk. */
@@ -130,6 +132,16 @@ export class MembershipRows {
       writes.push({ key: ownershipKey(ownership), value: encodeOwnership(ownership, this.partitionCount) });
     }
     return writeRows(this.store, writes, sync);
+  }
+
+  /** Rejects with `StoreError`. */
+  async wasOffered(): Promise<boolean> {
+    return (await readRow(this.store, KEY.offered)) !== undefined;
+  }
+
+  /** Rejects with `StoreError`. */
+  markOffered(): Promise<void> {
+    return writeRows(this.store, [{ key: KEY.offered, value: Buffer.of(1) }], true);
   }
 
   /**

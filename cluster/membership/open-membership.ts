@@ -69,7 +69,9 @@ export async function openMembership(
   const { classes, contact, allowsNeighbours } = deps;
   await rejectDuplicate(world, contact, view.find(id), self);
   if (stored.node !== id) await rows.write({ node: id }, true);
-  const own = new LocalMembership(world, rows, { self, view, isJoining, classes, createdMs, allowsNeighbours });
+  const wasOffered = !isEmpty && isAlone(view.history.events, id) && (await rows.wasOffered());
+  const initial = { self, view, isJoining, classes, createdMs, wasOffered, allowsNeighbours };
+  const own = new LocalMembership(world, rows, initial);
   return new GossipMembership(own, { ...plan, self }, contact, isEmpty && !isJoining);
 }
 

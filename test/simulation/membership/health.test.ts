@@ -196,6 +196,28 @@ test.serial('a first node returns on a copy of its disk from before it grew, alt
   t.deepEqual(await scenario.readEverywhere('key'), ['value', 'value']);
 });
 
+test.serial(
+  'a first node that restarts during the first join tells the joining node of its swap at once',
+  async (t) => {
+    const scenario = await begin([LOGGED], 1);
+    const first = scenario.node(1);
+    await scenario.swap(first, 0, 1);
+    scenario.join();
+    const joiner = scenario.node(2);
+    await until(scenario, () => joiner.node !== undefined);
+    t.is(first.node?.membership.nodes().length, 1);
+    for (const machine of [first, joiner]) machine.crash('power');
+    first.start();
+    await until(scenario, () => first.node !== undefined);
+    const seed = first.node;
+    assert(seed !== undefined);
+    joiner.start();
+    await until(scenario, () => joiner.node?.isReachable(seed.membership.self.id) === true);
+    await scenario.waitFor(joiner.node?.whenUsersSynced() ?? Promise.resolve());
+    t.is(joiner.node?.databases.stored(0), 1);
+  },
+);
+
 test.serial('a first node that has lost its disk leaves the strict rules of its cluster alone', async (t) => {
   const scenario = await grown({ ...LOGGED, strict: true });
   const [first, second] = scenario.machines;
