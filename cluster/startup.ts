@@ -27,7 +27,7 @@ import { storesOverridingState } from './replicated-config/overriding-state.js';
 import type { NodeId } from './ring/ring.js';
 import type { Partition } from './ring/slots.js';
 import { loadSiteState } from './sites/registry.js';
-import { type SiteState, UNLINKED } from './sites/site-state.js';
+import { type SiteState, UNLINKED, wasLinked } from './sites/site-state.js';
 import { decodeShutdownState } from './storage/counts/shutdown-state.js';
 import { loadCounters, startAfter } from './storage/disk/counter-watermark.js';
 import { GatedStore } from './storage/disk/gated-store.js';
@@ -140,12 +140,14 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
     loadConfigState(store, 'strict keyspaces'),
     loadClusterKeys(store),
   ]);
+  // A single node's links must keep it out of a cluster, because a later start with site options would revive them.
+  const mayJoin = 'founders' in options.membership && !isFirstStart && membership.nodes().length === 1;
   const stored = {
     strict,
     strictRules,
     keys,
     syncRecord: await loadSyncRecord(store),
-    sites: options.site === undefined ? UNLINKED : await loadSiteState(store),
+    sites: options.site === undefined && !mayJoin ? UNLINKED : await loadSiteState(store),
     databases: await loadDatabases(store, world.log),
     libraries: await loadConfigState(store, 'libraries'),
     users: await loadConfigState(store, 'users'),
@@ -230,7 +232,8 @@ async function membershipOf(
   return openMembership(world, store, plan, {
     classes: options.keyspaces.map(({ n }) => n),
     allowsNeighbours: () => upgrade.mayHave('neighbours'),
-    storesOwnState: async () => !isFirstStart && storesOverridingState(store, world.log),
+    storesOwnState: async () =>
+      !isFirstStart && ((await storesOverridingState(store, world.log)) || wasLinked(await loadSiteState(store))),
     contact: async (...target) => {
       const node = await contact(...target);
       if (typeof node !== 'string') contacted.add(node.id);

@@ -10,6 +10,7 @@ import { LocalConfig } from '../replicated-config/local-config.js';
 import { isOverriding } from '../replicated-config/overriding-state.js';
 import { FOLLOWING, LIBRARIES, ReplicatedConfig, STRICT_RULES, USERS } from '../replicated-config/replicated-config.js';
 import { ScriptRegistry } from '../replicated-config/script-registry.js';
+import { wasLinked } from '../sites/site-state.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND, type Queries } from '../wire/queries.js';
 import type { NodeBase } from './node-base.js';
@@ -35,6 +36,8 @@ export class SharedState {
   readonly configuredUsers: LocalConfig;
   readonly following: ReplicatedConfig;
   readonly strictRules: ReplicatedConfig;
+  /** Whether this node has the id of a site, which would replace that of a cluster, with its links and homes. */
+  hasSiteId: () => boolean;
 
   /**
    * Must be constructed before any other listener for links, so that the database state is each link's first message.
@@ -57,6 +60,7 @@ export class SharedState {
     );
     this.following = new ReplicatedConfig(FOLLOWING, shared, stored.following);
     this.strictRules = new ReplicatedConfig(STRICT_RULES, shared, stored.strictRules);
+    this.hasSiteId = () => wasLinked(stored.sites);
     this.#registerQueries(queries);
     base.gossip?.refuseAdoptionWhile(() => this.#isOwn());
     queries.isWithheld = (kind, from) => !HARMLESS_QUERIES.has(kind) && base.gossip?.withholdsFrom(from) === true;
@@ -83,7 +87,7 @@ export class SharedState {
     const { databases, following, indexes, libraries, strictRules, users } = this;
     if (databases.wasGreeted) return false;
     const configs = [indexes.config, libraries, users, strictRules].map(({ state }) => state);
-    return isOverriding(databases.current, following.state, configs);
+    return this.hasSiteId() || isOverriding(databases.current, following.state, configs);
   }
 
   #registerQueries(queries: Queries): void {

@@ -59,6 +59,7 @@ export function assembleSites(
     },
     stored.sites,
   );
+  shared.hasSiteId = () => sites.wasLinked;
   repair.rounds.otherSites = sites.reaping;
   tasks.add('sites', sites);
   return sites;

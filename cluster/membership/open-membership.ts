@@ -22,7 +22,7 @@ import { DIR_ID_BYTES, emptyBitmaps, type Ownership } from './ownership.js';
 import type { MembershipPlan } from './plan.js';
 
 const OWN_STATE =
-  'the data directory has the flushes, swaps, indexes, libraries, users, REPLICAOF or strict keyspaces of a single node, which would override those of the cluster; ' +
+  'the data directory has the flushes, swaps, indexes, libraries, users, REPLICAOF, links or strict keyspaces of a single node, which would override those of the cluster; ' +
   'a node must join with an empty directory (to grow a single node into a cluster, start the other nodes with this one as their seed)';
 
 /** The cluster view, this node's id, and whether it still has to join. */

@@ -152,6 +152,11 @@ export function joinProgress(a: LinkProgress, b: LinkProgress = a): LinkProgress
   };
 }
 
+/** Also true after the last link was removed, because the site keeps its id and its homes. */
+export function wasLinked({ id }: SiteState): boolean {
+  return id !== NO_SITE;
+}
+
 /** The other sites with which this one replicates. */
 export function linksOf({ id, table, removedBy }: SiteState): SiteTable {
   return new Map(

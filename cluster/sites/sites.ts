@@ -32,7 +32,7 @@ import { SharedConfig } from './shared-config.js';
 import { SiteExchange } from './site-exchange.js';
 import type { SiteNode } from './site-node.js';
 import { SiteReaping } from './site-reaping.js';
-import type { SiteState } from './site-state.js';
+import { type SiteState, wasLinked } from './site-state.js';
 import { SiteTrees } from './site-trees.js';
 import { type LinkStatus, linkStatus, type SiteOverview, siteOverview } from './status.js';
 import { Upkeep } from './upkeep.js';
@@ -115,6 +115,10 @@ export class Sites implements BackgroundTask {
 
   get isLinked(): boolean {
     return this.#node.site.isLinked;
+  }
+
+  get wasLinked(): boolean {
+    return wasLinked(this.#node.registry.state);
   }
 
   get hasHomes(): boolean {

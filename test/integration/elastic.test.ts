@@ -11,6 +11,7 @@ import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { ElasticLoad, waitUntilConverged } from './elastic-load.js';
 import { dirOf, portPairs, READY_MS, TestCluster } from './processes.js';
+import { addLink, launchNode, startSite } from './sites/site-fixtures.js';
 
 const WORKERS = byMode(4, 12);
 /** Number of write-and-read rounds between two steps of a test. */
@@ -119,6 +120,30 @@ test.serial('CLUSTER MEET refuses a node whose flush, swap or other shared state
     cluster.forget(node);
   }
   t.deepEqual(await sendCommand(port, 'FT.SEARCH', 'idx', '*', 'NOCONTENT'), [1, 'doc:1']);
+});
+
+test.serial('a single node that was linked to a site joins no cluster, even without its site options', async (t) => {
+  const cluster = await start(t, 1);
+  const { port } = cluster.node(0);
+  await sendCommand(port, 'SET', 'key', 'value');
+  const [own, other] = await portPairs(2);
+  const { start: options } = localNode(cluster.dir, own, ARGS);
+  const site = await startSite(t, 'other');
+  const siteArgs = ['--site-name', 'own', '--link-port', `${other.port}`, '--link-secret-file', site.secretFile];
+  const started = async (args: readonly string[]): Promise<NodeProcess> => {
+    const node = new NodeProcess({ ...options, args: [...options.args, ...args] });
+    t.teardown(() => node.kill());
+    await launchNode(node);
+    return node;
+  };
+  for (const args of [siteArgs, []]) {
+    const node = await started(args);
+    if (args === siteArgs) await addLink(own, site.linkPort);
+    t.regex(await meet(port, own.port, own.peerPort), /needs an empty directory/);
+    await node.kill();
+  }
+  const peers = [own, other].map((each) => `127.0.0.1:${each.port}@${each.peerPort}`);
+  await t.throwsAsync(started(['--peers', ...peers]), { message: /must join with an empty directory/ });
 });
 
 test.serial('CLUSTER MEET refuses a node whose strict rules would prevail', async (t) => {
