@@ -43,6 +43,9 @@ test('hashing a large value does not make V8 check buffers for detachment', (t) 
   const url = new URL('../../../../cluster/versioning/xxh3.js', import.meta.url);
   const trace = (code: string) =>
     String(execFileSync(process.execPath, ['--trace-protector-invalidation', '-e', code]));
-  t.regex(trace('const memory = new WebAssembly.Memory({ initial: 1 }); memory.buffer; memory.grow(1)'), /ArrayBufferDetaching/);
+  t.regex(
+    trace('const memory = new WebAssembly.Memory({ initial: 1 }); memory.buffer; memory.grow(1)'),
+    /ArrayBufferDetaching/,
+  );
   t.notRegex(trace(`import('${url}').then(({ xxh3 }) => xxh3(Buffer.alloc(2 ** 24)))`), /ArrayBufferDetaching/);
 });
