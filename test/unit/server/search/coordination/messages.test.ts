@@ -26,7 +26,7 @@ const COMMON = {
   request: parseRequest(definition, [Buffer.from('*')]),
   token: 7,
 };
-const HEADER = '01000000 69 01000000 64 513fbd34 0700000000000000 01000000 01000000 2a';
+const HEADER = '01000000 69 01000000 64 f22a350c 0700000000000000 01000000 01000000 2a';
 const STATISTICS = { documents: 2, length: 3, frequencies: new Map([['a', 1]]) };
 const STATISTICS_BYTES = '0200000000000000 0300000000000000 01000000 01000000 61 0100000000000000';
 const SELECTION = { evaluated: [5], excluded: ['k'], since: 8, removedUpTo: 6 };
