@@ -65,6 +65,7 @@ export class SharedState {
     base.gossip?.refuseAdoptionWhile(() => this.#isOwn());
     queries.isWithheld = (kind, from) => !HARMLESS_QUERIES.has(kind) && base.gossip?.withholdsFrom(from) === true;
     peers.onAdded((peer) => {
+      peer.onProbation(() => this.databases.greet(peer));
       peer.onReachableChange((reachable) => {
         if (reachable) this.databases.greet(peer);
       });

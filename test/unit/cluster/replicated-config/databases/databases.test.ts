@@ -74,6 +74,7 @@ class Node {
       id: other.id,
       address: { host: 'there', port: 17_001 },
       reachable: () => link.up,
+      isOnProbation: () => false,
       query,
     } as unknown as Peer;
     this.peers.push(peer);
