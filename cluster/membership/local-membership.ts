@@ -53,7 +53,7 @@ export class LocalMembership implements GossipParty {
   readonly audit: Audit;
   /** Whether this node has replicated state, such as a flush, that would override that of a cluster which it joins. */
   hasOwnState: () => boolean = () => false;
-  /** Called when this node must stop, because its cluster counts on it but cannot take it back. */
+  /** Called when this node must stop, because its cluster expects it but cannot readmit it. */
   onUnfit: () => void = () => undefined;
   readonly #callers = new Set<NodeId>();
   readonly #rows: MembershipRows;
