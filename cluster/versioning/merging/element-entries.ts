@@ -90,10 +90,17 @@ export function readElement(
   const lifetime = lifetimeOf(entries.filter(isTtl), nowMs);
   const value = mergedValue(type, entries, lifetime.cutoff, name);
   if (value === undefined) return undefined;
-  const { dot } = entries
-    .filter((entry) => !isMarker(entry))
-    .reduce((a, b) => (newerDotFirst(a.dot, b.dot) <= 0 ? a : b));
-  return { name, value, dot, expiryMs: expiryMsOf(lifetime) };
+  const dot = lastWriteOf(entries);
+  return dot && { name, value, dot, expiryMs: expiryMsOf(lifetime) };
+}
+
+/** The dot of the newest entry that a client has written. */
+export function lastWriteOf(entries: readonly Entry[]): Dot | undefined {
+  let last: Dot | undefined;
+  for (const entry of entries) {
+    if (!isMarker(entry) && (last === undefined || newerDotFirst(entry.dot, last) < 0)) last = entry.dot;
+  }
+  return last;
 }
 
 /** Whether an expired field has a TTL that has not passed. It then returns if a deletion removes the other TTLs. */

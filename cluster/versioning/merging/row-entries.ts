@@ -10,7 +10,7 @@ import { decodeSummed } from '../format-10/sums.js';
 import { SUMMED } from '../kinds.js';
 import { isSameDot, joinClocks, type Sibling, type VersionVector } from '../object.js';
 import { isHidden } from '../staged-rows.js';
-import { arePlain, plainEntries, readElement, survivingValueEntries } from './element-entries.js';
+import { arePlain, lastWriteOf, plainEntries, readElement, survivingValueEntries } from './element-entries.js';
 import { type Entry, type EntrySet, isMarker } from './entries.js';
 import { encodeRowHistory, isFreed, rowHistoryOf } from './history.js';
 import {
@@ -55,6 +55,7 @@ export function entriesOfRow(
   return { clock: sets.map(({ clock }) => clock).reduce(joinClocks), entries, idleSince: joinMarks(sets) };
 }
 
+/** The element has the dot of its last write. The row's own dot is newer if a leader has merged its versions. */
 export function elementOfRow(
   type: CollectionType,
   name: string,
@@ -68,7 +69,7 @@ export function elementOfRow(
   if (siblings.length > 1 || visible.length < entries.length) return readElement(type, name, visible, nowMs);
   return tombstone || isHidden(hidden, dot) || (expiryMs !== 0 && expiryMs <= nowMs)
     ? undefined
-    : { name, dot, expiryMs, value };
+    : { name, dot: lastWriteOf(entries) ?? dot, expiryMs, value };
 }
 
 /**

@@ -24,8 +24,10 @@ export function mixedWide(hash: number, integer: number): number {
   return mixed(mixed(hash, integer | 0), (integer / WORD) | 0);
 }
 
-export function mixedBytes(hash: number, bytes: Buffer, bytesMax: number): number {
+export function mixedBytes(hash: number, bytes: Buffer): number {
   let next = mixed(hash, bytes.length);
-  for (let at = 0; at < bytes.length && at < bytesMax; at++) next = Math.imul(next ^ bytes[at], FNV_PRIME);
+  let at = 0;
+  for (; at + 4 <= bytes.length; at += 4) next = mixed(next, bytes.readInt32LE(at));
+  for (; at < bytes.length; at++) next = mixed(next, bytes[at]);
   return next;
 }

@@ -20,9 +20,6 @@ import type { StoredDocument } from '../documents/stored-document.js';
 import type { Deadlines } from './deadlines.js';
 import { mixed, mixedBytes, mixedWide } from './hashing.js';
 
-/** Concurrent increments change a number without changing its dot, so versions also cover the start of each value. */
-const HASHED_VALUE_BYTES = 64;
-
 export function isOfType({ type }: IndexDefinition, { kind, tombstone, value }: Sibling): boolean {
   return !tombstone && (kind === COLLECTION || kind === LARGE) && collectionTypeOf(value) === type;
 }
@@ -79,7 +76,8 @@ export function largeDocument(
   for (const { selector, position } of definition.fields) {
     const element = byName.get(selector.identifier);
     if (element === undefined) continue;
-    version = mixedBytes(mixedWide(mixed(version, position), element.dot.counter), element.value, HASHED_VALUE_BYTES);
+    // A merge can change the value without changing its dot, as with concurrent increments.
+    version = mixedBytes(mixedWide(mixed(version, position), element.dot.counter), element.value);
     writtenAt = Math.max(writtenAt, element.dot.counter);
   }
   const content = definition.searchable.contentOf(elements);
