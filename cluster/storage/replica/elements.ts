@@ -1,15 +1,12 @@
 /** Range reads and counts of a replica's collection elements. Merges the store's rows with newer records in memory. */
 
-import type { Clock } from '../../ports/clock.js';
 import { type Store, StoreError, type StoreScan, type StoreWrite } from '../../ports/store.js';
 import { type Address, compareCursors, elementName, isElement } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { ObjectBytes } from '../../versioning/codec.js';
 import {
   dotAt,
-  hasHistory,
   newestDot,
-  newestLiveSibling,
   objectLength,
   siblingsOffset,
   versionFingerprint,
@@ -48,7 +45,7 @@ export interface ElementRange {
   readonly isReverse?: boolean;
   /** Whether to skip hidden elements. */
   readonly visibleOnly?: boolean;
-  /** Whether to read forwards through all rows, including hidden and expired ones and tombstones. */
+  /** Whether to read forwards through all rows, including hidden ones and tombstones. */
   readonly withAbsent?: boolean;
   /** Maximum number of elements; at least 1. */
   readonly limit: number;
@@ -76,7 +73,6 @@ export function isCutShort(elements: readonly Element[], { limit, bytesMax }: El
 }
 
 interface Dependencies {
-  readonly clock: Clock;
   readonly store: Store;
   readonly cache: ObjectCache;
   readonly watermarks: Watermarks;
@@ -90,8 +86,6 @@ interface Dependencies {
   readonly whenRestored: (partition: Partition) => Promise<void> | undefined;
 }
 
-/** A time at which nothing has expired. */
-const NEVER_MS = 0;
 /**
  * When only counting, a live plain row in memory is copied as a stub: its fingerprint and the dot of its last write.
  */
@@ -112,6 +106,8 @@ export class Elements {
   /**
    * Reads a range of elements from a snapshot, omitting any that are flushed during the read. If many rows are not
    * checkpointed yet, it continues in a new snapshot. Rejects with `StoreError`.
+   *
+   * Expired rows are included until they are swept. Only the caller knows the instant at which it sees the collection.
    */
   async read(owner: Address, range: ElementRange): Promise<Element[]> {
     const elements: Element[] = [];
@@ -140,10 +136,9 @@ export class Elements {
   async page(owner: Address, from: string, limit: number): Promise<{ elements: Element[]; next: string | undefined }> {
     const elements: Element[] = [];
     await this.#deps.whenRestored(owner.partition);
-    const nowMs = this.#deps.clock.nowMs();
     const range = { from, limit, bytesMax: SCAN_BYTES };
     const take = limited(range, (name, object) => elements.push({ name, object }));
-    const rest = await this.#walk(owner, range, nowMs, Buffer.from, take.row, PAGE_ROWS_MAX);
+    const rest = await this.#walk(owner, range, Buffer.from, take.row, PAGE_ROWS_MAX);
     return { elements, next: take.isFull() ? `${elements[elements.length - 1].name}\0` : rest?.from };
   }
 
@@ -174,7 +169,7 @@ export class Elements {
   async #count(owner: Address): Promise<void> {
     const whenRestored = this.#deps.whenRestored(owner.partition);
     if (whenRestored !== undefined) await whenRestored;
-    await this.#walk(owner, { limit: Number.POSITIVE_INFINITY }, NEVER_MS, stubOf, () => true);
+    await this.#walk(owner, { limit: Number.POSITIVE_INFINITY }, stubOf, () => true);
   }
 
   /** The collections that may have at least `rowsMin` live rows here. */
@@ -291,9 +286,8 @@ export class Elements {
     if (whenRestored !== undefined) await whenRestored;
     const take = limited(range, visit);
     if (range.withAbsent === true) return this.#visitAll(owner, range, take.row);
-    const nowMs = this.#deps.clock.nowMs();
     for (let rest: ElementRange | undefined = range; rest !== undefined && !take.isFull();)
-      rest = await this.#walk(owner, { ...rest, ...take.left }, nowMs, Buffer.from, take.row);
+      rest = await this.#walk(owner, { ...rest, ...take.left }, Buffer.from, take.row);
   }
 
   async #visitAll(owner: Address, range: ElementRange, take: (name: string, record: Buffer) => boolean): Promise<void> {
@@ -331,14 +325,13 @@ export class Elements {
   }
 
   /**
-   * Calls `take` for each element in the range that is live at `nowMs`, until it returns false. Cached records are
+   * Calls `take` for each live element in the range, until it returns false. Cached records are
    * snapshotted up front with `copy`. Updates the collection's counts and bounds from what it finds. Resolves to the
    * remaining range if it was cut short. `rowsMax` roughly limits the rows examined by a forward scan.
    */
   async #walk(
     owner: Address,
     range: ElementRange,
-    nowMs: number,
     copy: (record: Buffer) => Buffer,
     take: (name: string, record: Buffer) => boolean,
     rowsMax = Number.POSITIVE_INFINITY,
@@ -359,7 +352,7 @@ export class Elements {
     // A known summary implies that the elements' clock is complete too.
     const isCounted = collections.summary(owner) !== undefined;
     const wants = (dot: Dot): boolean => !visibleOnly || !isHidden(read.hidden, dot);
-    const { writes, end, cutAt } = this.#pending(low, high, range, nowMs, wants, copy);
+    const { writes, end, cutAt } = this.#pending(low, high, range, wants, copy);
     const stored = store.scan(
       isReverse && end ? end : dataKey(low),
       !isReverse && end ? keyAfter(end) : dataKey(high),
@@ -393,8 +386,7 @@ export class Elements {
           }
           nearest ??= name;
           farthest = name;
-          const isWanted = wants(dot) && (isStub || mayBeUnexpired(record, nowMs));
-          if (isWanted && !take(name, record)) return undefined;
+          if (wants(dot) && !take(name, record)) return undefined;
         }
         isRead = found.length === 0;
         examined += found.length;
@@ -431,7 +423,6 @@ export class Elements {
     low: Address,
     high: Address,
     { isReverse = false, limit, bytesMax = Number.POSITIVE_INFINITY }: ElementRange,
-    nowMs: number,
     wants: (dot: Dot) => boolean,
     copy: (record: Buffer) => Buffer,
   ): { writes: StoreWrite[]; end?: Buffer; cutAt?: string } {
@@ -446,7 +437,7 @@ export class Elements {
       if (live !== undefined) {
         const element = { partition, db, key: rowKey };
         collections.wroteRow(element, live, true);
-        if (wants(collections.dotOf(element, live)) && mayBeUnexpired(live, nowMs)) {
+        if (wants(collections.dotOf(element, live))) {
           bytesLeft -= objectLength(live);
           if (--left === 0 || bytesLeft <= 0) return { writes, end: key };
         }
@@ -495,11 +486,6 @@ function checkedRecord(key: Buffer, record: Buffer): Buffer {
   const error = recordError(record);
   if (error === undefined) return record;
   throw new StoreError(`the row ${key.toString('hex')} is damaged: ${error}`);
-}
-
-/** A concurrent version, or a deletion of the key, may have removed the TTL that is in a field's history. */
-function mayBeUnexpired(record: Buffer, nowMs: number): boolean {
-  return newestLiveSibling(record, nowMs) >= 0 || hasHistory(record);
 }
 
 function stubOf(record: Buffer): Buffer {

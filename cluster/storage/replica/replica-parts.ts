@@ -92,7 +92,6 @@ export function assembleReplica(
     () => void health.onMissedWrite(),
   );
   const elements = new Elements({
-    clock: world.clock,
     store,
     cache,
     watermarks,

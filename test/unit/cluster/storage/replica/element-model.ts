@@ -19,7 +19,6 @@ import {
   siblingValue,
   versionFingerprint,
 } from '../../../../../cluster/versioning/encoded.js';
-import { withoutExpired } from '../../../../../cluster/versioning/expired.js';
 import type { Prng } from '../../../../simulation/world/prng.js';
 import { addressAt } from '../../../address-at.js';
 import { partitionOfKey } from './opened-replica.js';
@@ -185,13 +184,11 @@ export class ElementModel {
       limit: this.#random.pick([1, 2, 3, 10, 1_000]),
     };
     const { from = '', to } = range;
-    const nowMs = this.#nowMs();
-    const inRange = this.#liveElements(owner, nowMs).filter(
-      ([name]) => name >= from && (to === undefined || name < to),
-    );
+    // Expired elements are read until their leader sweeps them.
+    const inRange = this.#liveElements(owner, 0).filter(([name]) => name >= from && (to === undefined || name < to));
     const expected = (range.isReverse ? inRange.reverse() : inRange).slice(0, range.limit);
     const read = this.#replica.elements.read(owner, range).then((elements) => {
-      const found = elements.map(({ name, object }) => [name, textOf(withoutExpired(object, nowMs))]);
+      const found = elements.map(({ name, object }) => [name, textOf(object)]);
       this.#t.deepEqual(found, expected, `${JSON.stringify(range)} of ${owner.db} ${owner.key}`);
     });
     this.#reads.push(this.#until(read));
