@@ -65,7 +65,12 @@ export class SharedState {
     base.gossip?.refuseAdoptionWhile(() => this.#isOwn());
     queries.isWithheld = (kind, from) => !HARMLESS_QUERIES.has(kind) && base.gossip?.withholdsFrom(from) === true;
     peers.onAdded((peer) => {
-      peer.onProbation(() => this.databases.greet(peer));
+      // A peer on probation may already serve clients. A pull also makes it fetch what it has missed.
+      peer.onProbation(() => {
+        this.databases.greet(peer);
+        void this.libraries.syncFrom(peer);
+        void this.configuredUsers.syncFrom(peer);
+      });
       peer.onReachableChange((reachable) => {
         if (reachable) this.databases.greet(peer);
       });

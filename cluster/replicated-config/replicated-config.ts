@@ -156,7 +156,8 @@ export class ReplicatedConfig {
   }
 
   #query<Reply>(peer: Peer, request: ConfigRequest, read: (body: Buffer) => Reply): Promise<QueryResult<Reply>> {
-    if (!peer.reachable() || this.#state.isStopped) return Promise.resolve('unreachable');
+    const isLinked = peer.reachable() || peer.isOnProbation();
+    if (!isLinked || this.#state.isStopped) return Promise.resolve('unreachable');
     return this.#state.query(peer, () => encodeConfigRequest(request), read);
   }
 

@@ -58,10 +58,14 @@ export class ReplicatedState<State> {
     return [...this.deps.peers.values()].filter((peer) => peer.reachable());
   }
 
-  /** Stores the state here and on all reachable peers. `push` resolves to whether the peer has it on disk. */
+  /**
+   * Stores the state here and on all reachable peers. `push` resolves to whether the peer has it on disk. Peers on
+   * probation get it too, because they may already serve clients, but their failures do not count.
+   */
   async broadcast(push: (peer: Peer) => Promise<QueryResult<boolean>>): Promise<Failure | undefined> {
     const peers = this.reachablePeers();
-    const [error, ...results] = await Promise.all([this.save(), ...peers.map(push)]);
+    const returning = [...this.deps.peers.values()].filter((peer) => peer.isOnProbation());
+    const [error, ...results] = await Promise.all([this.save(), ...[...peers, ...returning].map(push)]);
     if (error !== undefined) return { code: 'StoreFailed', reason: error.message };
     for (const [at, { address }] of peers.entries()) {
       if (results[at] === true || results[at] === 'unreachable') continue;

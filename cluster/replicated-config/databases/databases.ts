@@ -215,17 +215,12 @@ export class Databases {
     this.#state.current = state;
     this.#onChanged(before);
     const uninformed = new Set(peers.values());
-    // A peer on probation counts as down here, but may serve clients, and would write to the former databases.
-    const returning = [...uninformed]
-      .filter((peer) => peer.isOnProbation())
-      .map((peer) => this.#sync(peer, IMMEDIATELY));
     const failure = await this.#state.broadcast(async (peer) => {
       const result = await this.#sync(peer, ONCE_STORED);
       if (typeof result === 'string') return result;
       uninformed.delete(peer);
       return result.verdict === ACCEPTED;
     });
-    if (returning.length > 0) await Promise.all(returning);
     // The change writes no row, so no replica recalls a lease.
     if (failure === undefined && uninformed.size > 0 && leaseMs > 0) await sleep(world.timers, leaseMs);
     return failure;

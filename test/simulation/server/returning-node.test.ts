@@ -1,5 +1,6 @@
-/** After a pause, a node serves clients while its peers still keep it on probation. It must not miss a swap then. */
+/** After a pause, a node serves clients while its peers still keep it on probation. It must miss no change then. */
 import test from 'ava';
+import type { Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import type { Stage } from './stage.js';
 
@@ -31,3 +32,36 @@ test.serial('a write through a node that has just resumed follows an earlier SWA
         `${afterUs} µs`,
       );
 });
+
+const library = (result: number): string =>
+  `#!lua name=library\nredis.register_function('f', function() return ${result} end)`;
+const CREATE_INDEX: Command = ['FT.CREATE', 'index', 'SCHEMA', 'n', 'NUMERIC'];
+const CHANGES: readonly [name: string, setUp: Command, change: Command, probe: Command, reply: RegExp][] = [
+  ['FT.DROPINDEX', CREATE_INDEX, ['FT.DROPINDEX', 'index'], CREATE_INDEX, /^OK$/],
+  [
+    'FUNCTION LOAD',
+    ['FUNCTION', 'LOAD', library(1)],
+    ['FUNCTION', 'LOAD', 'REPLACE', library(2)],
+    ['FCALL', 'f', 0],
+    /^2$/,
+  ],
+  ['ACL DELUSER', ['ACL', 'SETUSER', 'u', 'on', '>p'], ['ACL', 'DELUSER', 'u'], ['AUTH', 'u', 'p'], /^WRONGPASS/],
+];
+
+for (const [name, setUp, change, probe, reply] of CHANGES)
+  test.serial(`a node that has just resumed follows an earlier ${name}`, async (t) => {
+    for (const afterUs of [-100_000, 100_000])
+      await onHealthyCluster(3, 1, async (stage) => {
+        const [victim, other] = stage.origins;
+        stage.checksErrors = false;
+        await stage.callAt(other, setUp);
+        victim.freeze(PAUSE_US);
+        await stage.sleep(PAUSE_US + afterUs);
+        // The first search after a stall fetches the definitions, and later ones rely on being told.
+        if (afterUs > 0) await stage.callAt(victim, ['FT.SEARCH', 'index', '*']);
+        await stage.callAt(other, change);
+        if (afterUs < 0) await stage.sleep(HANDSHAKE_US - afterUs);
+        const { error, value } = await stage.callAt(victim, probe);
+        t.regex(`${error ?? value}`, reply, `${afterUs} µs`);
+      });
+  });

@@ -55,7 +55,13 @@ class Node {
       });
     };
     const address = { host: 'there', port: 17_001 };
-    const peer = { id: other.id, address, reachable: () => link.isUp, query } as unknown as Peer;
+    const peer = {
+      id: other.id,
+      address,
+      reachable: () => link.isUp,
+      isOnProbation: () => false,
+      query,
+    } as unknown as Peer;
     this.links.set(other.id, Object.assign(link, { peer }));
   }
 
