@@ -22,10 +22,10 @@ export interface Expiry {
   /** Whether the replica still has this deadline. Called when the holder unlocks. */
   isStored(): boolean;
   /** Whether a write has replaced the deadline. Called when the holder has read the key. */
-  isSuperseded?(): boolean;
+  isSuperseded(): boolean;
   announce(): void;
-  /** Called in place of `announce` if this node does not lead the key when the holder unlocks. */
-  refer?(): void;
+  /** Called in place of `announce` if this node may not act as the key's leader. */
+  refer(): void;
 }
 
 interface LockedExpiries {
@@ -69,10 +69,17 @@ export class ExpiryVerdicts {
     return isLinearizable(quorum.keyspaces.ofRow(address), placementOf(quorum, address));
   }
 
-  /** Announces the expiry now if the key is not locked, and otherwise once it is known to stand. Reads no data. */
+  /** Whether another node decides, or did until now. This replica may then lack a write that has replaced a deadline. */
+  isDecidedElsewhere(address: Address): boolean {
+    const { quorum } = this;
+    return this.covers(address) && !quorum.leaders.canLead(placementOf(quorum, address), address);
+  }
+
+  /** Settles the expiry now if the key is not locked, and otherwise once it is known to stand. Reads no data. */
   decide(address: Address, expiry: Expiry): void {
     const locked = this.#ofLock(address);
-    if (locked === undefined || expiry.expiryMs <= locked.passedMs) expiry.announce();
+    if (locked === undefined) this.#settle(address, expiry);
+    else if (expiry.expiryMs <= locked.passedMs) expiry.announce();
     else locked.undecided.push(expiry);
   }
 
@@ -80,8 +87,7 @@ export class ExpiryVerdicts {
   noteRead({ name }: Address): void {
     const locked = this.#locked.size === 0 ? undefined : this.#locked.get(name);
     // Reading the replica can add to the list.
-    for (const expiry of locked?.undecided.splice(0) ?? [])
-      if (expiry.isSuperseded?.() !== true) locked?.undecided.push(expiry);
+    for (const expiry of locked?.undecided.splice(0) ?? []) if (!expiry.isSuperseded()) locked?.undecided.push(expiry);
   }
 
   /** Call before the holder of the key's lock replaces values that it has seen as expired, up to `passedMs`. */
@@ -110,11 +116,10 @@ export class ExpiryVerdicts {
     return locked;
   }
 
-  /** The holder may have waited in vain to lead the key, while a job at the leader has replaced the deadline. */
+  /** Even the holder of the lock may have waited in vain to lead the key. */
   #settle(address: Address, expiry: Expiry): void {
-    const { quorum } = this;
-    if (expiry.refer === undefined || quorum.leaders.canLead(placementOf(quorum, address), address)) expiry.announce();
-    else expiry.refer();
+    if (this.isDecidedElsewhere(address)) expiry.refer();
+    else expiry.announce();
   }
 
   #reportRemoval(address: Address, hiddenBefore: VersionVector, passedMs: number): void {

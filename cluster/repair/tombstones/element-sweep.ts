@@ -428,11 +428,13 @@ export class ElementSweep extends BackgroundLoop {
     const isStrict = strict.covers(owner);
     if (isStrict && !(await strict.touch(owner))) return this.#abort(owner);
     await new Promise<void>((resolve) => table.lock(owner.name, resolve));
-    // The sweep renews nothing, so every expiry that it finds stands.
-    if (verdicts.areWanted) verdicts.notePassed(owner, Number.POSITIVE_INFINITY);
     try {
       const leads = isStrict ? strict.isLeader(owner) : await confirmLeadership(this.node, owner);
-      return leads ? await use() : this.#abort(owner);
+      if (!leads) return this.#abort(owner);
+      verdicts.noteRead(owner);
+      // The sweep renews nothing, so every expiry that it finds from now on stands.
+      if (verdicts.areWanted) verdicts.notePassed(owner, Number.POSITIVE_INFINITY);
+      return await use();
     } finally {
       table.unlock(owner.name);
     }

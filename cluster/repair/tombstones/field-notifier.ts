@@ -7,20 +7,28 @@
  * by then.
  */
 
+import { addTo } from '../../bytes/add-to.js';
 import { ElementExpiries } from '../../collections/element-expiries.js';
 import { hiddenBy } from '../../collections/element-rows.js';
-import type { CollectionEnd, ExpiryVerdicts } from '../../executor/expiry-verdicts.js';
+import type { CollectionEnd, Expiry, ExpiryVerdicts } from '../../executor/expiry-verdicts.js';
 import { wallSpanMs } from '../../ports/clock.js';
 import type { Timer } from '../../ports/timers.js';
 import type { QuorumDependencies } from '../../quorum/dependencies.js';
-import { isLeader } from '../../quorum/key-placement.js';
+import { confirmLeadership, isLeader } from '../../quorum/key-placement.js';
 import { type Address, elementName, isElement } from '../../ring/address.js';
 import type { Entry } from '../../storage/cache/entry.js';
 import { LATE_EXPIRY_MS } from '../../storage/counts/limits.js';
 import { siblingExpiryMs, siblingKind, siblingsIn } from '../../versioning/codec.js';
 import { decodeCollection, typeRowOf } from '../../versioning/collection.js';
 import { strippedDeadlineMs } from '../../versioning/deadlines.js';
-import { hasKind, newestDot, siblingCount, siblingsOffset, storedValue } from '../../versioning/encoded.js';
+import {
+  hasKind,
+  newestDot,
+  siblingCount,
+  siblingsOffset,
+  storedValue,
+  versionFingerprint,
+} from '../../versioning/encoded.js';
 import { foldedObject, visibleSibling } from '../../versioning/folded.js';
 import { COLLECTION, LARGE } from '../../versioning/kinds.js';
 import type { Dot } from '../../versioning/object.js';
@@ -53,6 +61,13 @@ interface Expired {
   isEmptied: boolean | undefined;
 }
 
+/** A due field of a small hash that this node has noticed while it could not act as the leader. */
+interface Referral {
+  readonly address: Address;
+  readonly field: Deadline;
+  readonly expiry: Expiry;
+}
+
 export class FieldNotifier {
   #listener: FieldListener | undefined;
   #timer: Timer | undefined;
@@ -62,8 +77,10 @@ export class FieldNotifier {
   #expired = new Map<string, Expired>();
   /** The expired rows of large hashes. They are reported during a write, when the replica must not be read. */
   readonly #rows: { readonly row: Address; readonly expiryMs: number; readonly dot: Dot }[] = [];
-  /** By address name, the due fields that await the end of a lock, unless a write has replaced their deadlines. */
+  /** By address name, the due fields that await a verdict, unless a write has replaced their deadlines. */
   readonly #undecided = new Map<string, Set<Deadline>>();
+  /** By address name. */
+  readonly #referrals = new Map<string, Referral[]>();
   /** By address name, the last removal of a large hash, oldest first. Its rows are swept later. */
   readonly #removals = new Map<string, CollectionEnd>();
   #recent = new RecentExpiries(0);
@@ -100,10 +117,14 @@ export class FieldNotifier {
   }
 
   readonly #rowExpired = (row: Address, expiryMs: number, dot: Dot): void => {
+    // Another leader's write may be late here, and have renewed the field in time.
+    const isForeign = this.verdicts.isDecidedElsewhere(row.owner);
     this.verdicts.decide(row.owner, {
       expiryMs,
       isStored: () => false,
+      isSuperseded: () => isForeign,
       announce: () => this.#rows.push({ row, expiryMs, dot }),
+      refer: () => undefined,
     });
   };
 
@@ -143,6 +164,8 @@ export class FieldNotifier {
       if (hash.deadlines.length === 0) this.#forget(hash);
       else this.#checks.add([{ name, expiryMs: hash.deadlines[0].expiryMs }]);
     }
+    for (const referrals of this.#referrals.values()) void this.#decideAsLeader(referrals);
+    this.#referrals.clear();
     for (const { row, expiryMs, dot } of this.#rows.splice(0)) {
       const [{ owner }, name] = [row, elementName(row)];
       // A field that expires while its hash becomes large is noticed in both forms.
@@ -155,6 +178,18 @@ export class FieldNotifier {
     for (const { address, fields, isEmptied } of all.values()) {
       if (isLeader(this.node, address))
         this.#listener?.(address, fields, isEmptied !== false && this.#isGone(address, isEmptied === undefined));
+    }
+  }
+
+  /** A new leader has the writes of the former one only once it is confirmed. */
+  async #decideAsLeader(referrals: readonly Referral[]): Promise<void> {
+    const [{ address }] = referrals;
+    if (isLeader(this.node, address)) await confirmLeadership(this.node, address);
+    const leads = isLeader(this.node, address);
+    // If the wait has timed out, the fields are referred again.
+    for (const { field, expiry } of referrals) {
+      if (!leads || this.#listener === undefined) this.#endWait(address, field);
+      else if (expiry.isStored()) this.verdicts.decide(address, expiry);
     }
   }
 
@@ -195,12 +230,12 @@ export class FieldNotifier {
     this.#watchedCount -= due.length;
     if (due.length === 0 || flushedUpTo !== this.node.replica.flushedUpTo(address.db)) return;
     const isEmptied = isAll && deadlines.length === 0;
-    let hasDeadline: ((field: Deadline) => boolean) | undefined;
+    const hasDeadline = this.#storedDeadlineTest(address);
     for (const field of due) {
       const { name, expiryMs } = field;
       const isStored = (): boolean => {
-        hasDeadline ??= deadlineTestOf(this.node.replica.peek(address));
-        if (this.#endWait(address, field) && hasDeadline(field)) return true;
+        if (hasDeadline(field) && this.#undecided.get(address.name)?.has(field) === true) return true;
+        this.#endWait(address, field);
         // The field may have moved to a row, and is announced when that is swept.
         this.#recent.delete(address.name, name, expiryMs);
         return false;
@@ -213,8 +248,21 @@ export class FieldNotifier {
       };
       this.#recent.add(address.name, name, expiryMs);
       this.#undecided.set(address.name, (this.#undecided.get(address.name) ?? new Set<Deadline>()).add(field));
-      this.verdicts.decide(address, { expiryMs, isStored, announce });
+      const refer = (): void => addTo(this.#referrals, address.name, { address, field, expiry });
+      const expiry: Expiry = { expiryMs, isStored, isSuperseded: () => !isStored(), announce, refer };
+      this.verdicts.decide(address, expiry);
     }
+  }
+
+  /** Like `deadlineTestOf`, for whatever the replica has at each call. Each version is decoded once. */
+  #storedDeadlineTest(address: Address): (field: Deadline) => boolean {
+    let last: { readonly version: number; readonly test: (field: Deadline) => boolean } | undefined;
+    return (field) => {
+      const record = this.node.replica.peek(address);
+      const version = record ? versionFingerprint(record) : 0;
+      if (last?.version !== version) last = { version, test: deadlineTestOf(record) };
+      return last.test(field);
+    };
   }
 
   /** The record may expire before it is stored, and its tombstone would not show which fields it has renewed. */
@@ -223,12 +271,10 @@ export class FieldNotifier {
     for (const field of this.#undecided.get(address.name) ?? []) if (!hasDeadline(field)) this.#endWait(address, field);
   }
 
-  /** Returns whether the field was undecided. */
-  #endWait({ name }: Address, field: Deadline): boolean {
+  #endWait({ name }: Address, field: Deadline): void {
     const fields = this.#undecided.get(name);
-    const wasUndecided = fields?.delete(field) === true;
+    fields?.delete(field);
     if (fields?.size === 0) this.#undecided.delete(name);
-    return wasUndecided;
   }
 
   #forget({ address, deadlines }: SmallHash): void {

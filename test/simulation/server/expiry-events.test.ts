@@ -1,9 +1,11 @@
 /** Tests that expiry events agree with what jobs have seen. */
 import assert from 'node:assert/strict';
 import test from 'ava';
+import type { LeaderSelection } from '../../../cluster/quorum/eligibility/leader-selection.js';
 import { BUFFER } from '../../../cluster/storage/replica/replica.js';
 import { IGNORE_RESULT } from '../../../cluster/wire/ignore-result.js';
 import { SEED } from '../../run-mode.js';
+import { leadersAt } from '../checkers/leaks.js';
 import { call } from '../fixtures/connection.js';
 import type { Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
@@ -168,6 +170,30 @@ test.serial(
     });
   },
 );
+
+for (const [size, others] of Object.entries({ small: 1, large: 600 }))
+  test.serial(`a new leader that lags announces a field of a ${size} hash only if it was not renewed`, async (t) => {
+    for (const [command, expected] of [
+      [HPERSIST, []],
+      [['hlen', 'k'], ['hexpired']],
+    ])
+      for (const isLocked of [false, true])
+        await onHealthyCluster(3, SEED, async (stage) => {
+          const { cluster } = stage.cluster.small;
+          const [leader, successor, third] = cluster.primariesOf('k', 3);
+          const events = await listenToExpiries(stage, third);
+          await stage.sleep(5_000 * MS);
+          const client = await stage.connect([leader]);
+          await client.pipeline(hashOf(others));
+          await stage.sleep(10 * MS);
+          for (const { host } of [leader, third]) cluster.network.stall(host, successor.host, 500 * MS);
+          await client.call(...command);
+          (leadersAt(successor) as LeaderSelection).setClaims(['k']);
+          if (isLocked) void stage.callAt(successor, ['HSET', 'k', 'g', 'w']);
+          await stage.sleep(3_000 * MS);
+          t.deepEqual(events, expected, `${command[0]}${isLocked ? ', while a write waits' : ''}`);
+        });
+  });
 
 test.serial('a cached hash is invalidated when one of its fields expires', async (t) => {
   await onHealthyCluster(4, SEED, async (stage) => {
