@@ -184,12 +184,17 @@ export class ManyRows extends LiveValue {
       changed.names.delete(name);
       const read =
         object === null ? { elements: [] } : elementsIn(name, Buffer.from(object), header, nowMs, this.type.canDecode);
-      if (runs === undefined) changes.set(name, read.elements[0]);
-      else for (const [each, element] of runs.applyRow(name, read)) changes.set(each, element);
+      if (runs === undefined) changes.set(name, this.#unlessFlushed(read.elements[0]));
+      else for (const [each, element] of runs.applyRow(name, read)) changes.set(each, this.#unlessFlushed(element));
     }
     expiries.add(changes.values());
     if (changes.size > 0) this.applyChanges(changes);
     return changed.size === 0 ? 'current' : 'more';
+  }
+
+  /** A node that had not heard of a flush may have rewritten the element's row. */
+  #unlessFlushed(element: Element | undefined): Element | undefined {
+    return element !== undefined && element.dot.counter > this.flushedUpTo ? element : undefined;
   }
 
   nextChanged(): string[] {
