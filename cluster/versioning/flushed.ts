@@ -8,16 +8,16 @@
  *
  * A modified value is flushed together with its origin. Otherwise an increment or `EXPIRE` on a node unaware of the
  * flush would resurrect the flushed value. Such a write cannot have superseded a survivor, because its origin is the
- * newest write it saw.
+ * newest write it saw. Likewise, an element row that such a node has only merged is flushed with its entries.
  */
 
 import { readU64 } from '../bytes/words.js';
 import { ACTOR_BYTES } from './actor.js';
-import { type ObjectBytes, SIBLING_HEADER_BYTES, siblingHistory, siblingKind } from './codec.js';
+import { type ObjectBytes, SIBLING_HEADER_BYTES, siblingHistory, siblingIsTombstone, siblingKind } from './codec.js';
 import { objectLength, siblingCount, siblingEnd, siblingsOffset } from './encoded.js';
 import { epochCounterIn } from './format-10/counter.js';
 import { COUNTER } from './kinds.js';
-import { originCounterIn } from './merging/history.js';
+import { isRowHistoryUpTo, originCounterIn } from './merging/history.js';
 
 /** Whether the whole object was written before the flush: no sibling is above the watermark `upTo`. */
 export function isFlushed(object: ObjectBytes, upTo: number): boolean {
@@ -68,7 +68,8 @@ function isSiblingFlushed(object: ObjectBytes, sibling: number, upTo: number): b
   if (upTo === 0) return false;
   if (siblingKind(object, sibling) === COUNTER) return epochCounterIn(object, sibling + SIBLING_HEADER_BYTES) < upTo;
   const history = siblingHistory(object, sibling);
-  return history !== undefined && originCounterIn(history) < upTo;
+  if (history === undefined) return false;
+  return originCounterIn(history) < upTo || (!siblingIsTombstone(object, sibling) && isRowHistoryUpTo(history, upTo));
 }
 
 function counterAt(object: ObjectBytes, sibling: number): number {

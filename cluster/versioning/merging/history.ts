@@ -132,6 +132,8 @@ const IS_VACANT = 4096;
 /** The tombstone of a row has only the clock of its expired field. */
 const IS_FREED = 8192;
 const FLAGS_BYTES = 2;
+/** After the flags, the count of entries, and the first entry's tag and actor. */
+const FIRST_ROW_COUNTER_AT = FLAGS_BYTES + 3 + ACTOR_BYTES;
 const DOT_BYTES = ACTOR_BYTES + 8;
 const EXPIRED_BYTES = 4 + 1 + 1 + 8;
 const EXPECTED_BYTES = 128;
@@ -336,6 +338,15 @@ export function originCounterIn(history: Buffer): number {
   const at = FLAGS_BYTES + ACTOR_BYTES;
   const hasOrigin = (flagsIn(history) & HAS.origin) !== 0 && history.length >= at + 8;
   return hasOrigin ? readU64(history, at) : Number.POSITIVE_INFINITY;
+}
+
+/** Whether this is the history of an element row, and knows of no write above the counter `upTo`. */
+export function isRowHistoryUpTo(history: Buffer, upTo: number): boolean {
+  if (!isRowHistory(history) || history.length < FIRST_ROW_COUNTER_AT + 8) return false;
+  // The first entry nearly always decides.
+  if (readU16(history, FLAGS_BYTES) === 0 || readU64(history, FIRST_ROW_COUNTER_AT) > upTo) return false;
+  const entries = tryDecode(() => readMarkedEntries(new FieldReader(history, FLAGS_BYTES), Buffer.alloc(0)));
+  return entries !== undefined && Math.max(...entries.clock.values()) <= upTo;
 }
 
 /**

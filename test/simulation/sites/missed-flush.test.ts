@@ -9,6 +9,8 @@ import { caughtUp, expectAt, holdBack, LOGGED, linkedSites, nodeOf, SINGLE, send
 
 const SITE = { ...SINGLE, ...LOGGED };
 const CUT_MS = 5_000;
+/** Enough that a count does not load the collection. */
+const ADDED = 5_000;
 
 const many = (count: number, item: (at: number) => string): string =>
   Array.from({ length: count }, (_, at) => item(at)).join(' ');
@@ -21,6 +23,23 @@ async function missFlush(area: WideArea, a: Scenario, b: Scenario, ...commands: 
   for (const command of commands) await send(b, command);
   await a.advance(CUT_MS);
 }
+
+for (const [type, increment, add, pair, count] of [
+  ['hash', 'hincrby k n 1', 'hset k', (name: string) => `${name} 1`, 'hlen k'],
+  ['sorted set', 'zincrby k 1 n', 'zadd k', (name: string) => `1 ${name}`, 'zcard k'],
+] as const)
+  test.serial(`a ${type} does not count a flushed element whose versions were merged later`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const [area, a, b] = await linkedSites([SITE, SITE]);
+    area.cut(a, b, CUT_MS);
+    await send(a, increment);
+    await send(b, `${add} ${pair('n')} ${many(600, (at) => pair(`old${at}`))}`);
+    await a.advance(CUT_MS);
+    await caughtUp(a, b);
+    await missFlush(area, a, b, `${add} ${many(ADDED, (at) => pair(`new${at}`))}`);
+    await caughtUp(a, b);
+    await t.notThrowsAsync(expectAt([a, b], count, `:${ADDED}`));
+  });
 
 test.serial('a loaded list does not take flushed elements from a row that arrives late', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
