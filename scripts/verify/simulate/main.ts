@@ -61,9 +61,9 @@ async function runMany({ first, count, options }: Plan): Promise<boolean> {
   await runAll(seeds(first, count, options), (result) => {
     tally.add(result);
     if (result.violations.length > 0) report(result, { ...options, seed: result.seed });
-    process.stderr.write(`\r${tally.bar()}`);
+    if (process.stderr.isTTY) process.stderr.write(`\r${tally.bar()}`);
   });
-  process.stderr.write('\n');
+  if (process.stderr.isTTY) process.stderr.write('\n');
   for (const line of tally.summary()) console.log(line);
   return tally.hasPassed;
 }
