@@ -20,6 +20,7 @@ import type { NodeOptions } from './options.js';
 import type { PathCounts } from './paths.js';
 import type { KeyspaceAgreement } from './placement/keyspaces/keyspace-agreement.js';
 import type { Keyspaces } from './placement/keyspaces/keyspaces.js';
+import type { QuorumChanges } from './placement/keyspaces/quorum-changes.js';
 import type { PlacementPatterns } from './placement/placement-patterns.js';
 import type { Routes } from './placement/routes.js';
 import type { LongWorkListener } from './ports/long-work.js';
@@ -78,6 +79,7 @@ export class ClusterNode {
   readonly keyspaces: Keyspaces;
   /** Detects nodes whose keyspace configuration differs from this node's. */
   readonly keyspaceAgreement: KeyspaceAgreement;
+  readonly quorumChanges: QuorumChanges;
   /** Tracks flushes and swaps, and maps clients' database numbers to stored databases. */
   readonly databases: Databases;
   /** Reclaims the disk space of flushed keys. */
@@ -187,6 +189,7 @@ export class ClusterNode {
     this.clientTimers = parts.time.clientTimers;
     this.timeAdvance = parts.time.advance;
     this.keyspaceAgreement = shared.keyspaceAgreement;
+    this.quorumChanges = base.quorumChanges;
     this.databases = shared.databases;
     this.portRegistry = shared.portRegistry;
     this.scripts = shared.scripts;

@@ -10,6 +10,8 @@ import type { Membership } from './membership/membership.js';
 import { MembershipRows } from './membership/membership-rows.js';
 import { checkStandalone, openMembership } from './membership/open-membership.js';
 import { type NodeOptions, wireOf } from './options.js';
+import { openKeyspaceRecord } from './placement/keyspaces/keyspace-record.js';
+import { keyspaceText } from './placement/keyspaces/keyspace-text.js';
 import { Keyspaces } from './placement/keyspaces/keyspaces.js';
 import { PlacementPatterns } from './placement/placement-patterns.js';
 import type { Store } from './ports/store.js';
@@ -66,6 +68,7 @@ export interface StartupState {
     readonly sites: SiteState;
     readonly keys: DerivedKeys | undefined;
     readonly syncRecord: SyncRecord | undefined;
+    readonly otherKeyspaces: readonly string[];
   } & Readonly<
     Record<
       'libraries' | 'users' | 'configuredUsers' | 'userHistory' | 'following' | 'indexes' | 'strictRules',
@@ -147,6 +150,7 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
     strictRules,
     keys,
     syncRecord: await loadSyncRecord(store),
+    otherKeyspaces: await openKeyspaceRecord(store, keyspaceText(options.keyspaces), membership.nodes().length === 1),
     sites: options.site === undefined && !mayJoin ? UNLINKED : await loadSiteState(store),
     databases: await loadDatabases(store, world.log),
     libraries: await loadConfigState(store, 'libraries'),

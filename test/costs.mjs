@@ -99,6 +99,7 @@ export const SHORT_FORMS = {
   'simulation/merging/examples': ['the examples of conflicts hold with small collections'],
   'simulation/merging/histories': ['sites: a key that is refilled before the row *'],
   'simulation/merging/random': [],
+  'simulation/placement/keyspace-changes': ['* raises N from 1', '* full restart that lowers N'],
   'simulation/placement/placement-patterns': ['a cluster with gossiped membership keeps its patterns *'],
   'simulation/placement/shared-machines': ['on machines aab, *'],
   'simulation/placement/write-zones': [],

@@ -5,6 +5,9 @@ import { clockHandshake } from '../membership/clocks/clock-message.js';
 import { GossipMembership } from '../membership/gossip-membership.js';
 import { Peers } from '../membership/peers.js';
 import { type NodeOptions, wireOf } from '../options.js';
+import { saveKeyspaceRecord } from '../placement/keyspaces/keyspace-record.js';
+import { QuorumChanges } from '../placement/keyspaces/quorum-changes.js';
+import { StoreError } from '../ports/store.js';
 import { ClusterKeys, deriveKeys } from '../replicated-config/cluster-keys.js';
 import type { Partition } from '../ring/slots.js';
 import { DerivedData } from '../services/derived-data.js';
@@ -27,6 +30,7 @@ export interface NodeBase extends StartupState {
   /** Undefined if the membership is static. */
   readonly gossip: GossipMembership | undefined;
   readonly clusterKeys: ClusterKeys;
+  readonly quorumChanges: QuorumChanges;
   readonly replica: Replica;
   readonly derived: DerivedData;
   readonly sync: ReturnType<typeof sharedSync>;
@@ -72,6 +76,12 @@ export function assembleBase(startup: StartupState, options: NodeOptions): NodeB
     isGated: (partition: Partition) => heldBack?.isHeld(partition) === true,
   };
   const replica = new Replica(world, heldBack ?? store, identity, replicaOptions, recovered, forest);
+  const quorumChanges = new QuorumChanges(startup.keyspaces, stored.otherKeyspaces, (texts) => {
+    saveKeyspaceRecord(store, texts).catch((error: unknown) => {
+      if (!(error instanceof StoreError)) throw error;
+      world.log.error({ reason: error.message }, 'a change of the keyspaces could not be stored');
+    });
+  });
   const queries = new Queries();
   queries.on(QUERY_KIND.clusterKeys, clusterKeys.answer);
   queries.on(QUERY_KIND.finalizedVersion, upgrade.answer);
@@ -83,6 +93,7 @@ export function assembleBase(startup: StartupState, options: NodeOptions): NodeB
     peers,
     gossip: membership instanceof GossipMembership ? membership : undefined,
     clusterKeys,
+    quorumChanges,
     replica,
     derived: new DerivedData(),
     sync: sharedSync(store, () => world.clock.nowMs()),

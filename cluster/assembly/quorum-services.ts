@@ -172,6 +172,7 @@ export class QuorumServices {
       keyspaces,
       counters,
       hints: this.hints,
+      quorumChanges: base.quorumChanges,
       strayCopyMaxMs: options.tombstoneGraceMs,
       hedges: new HedgeQueue(world.timers, world.clock, () => peers.values(), options.requestTimeoutMs),
       leaders: this.leaders,

@@ -108,7 +108,13 @@ export class RepairServices {
           beforeTakeover: (partition) => reapTimes.record(partition),
         })
       : undefined;
-    this.orphanSweep = new OrphanSweep(handoff, hints, tombstoneGraceMs, this.rebalancer?.isCleaningUp);
+    this.orphanSweep = new OrphanSweep(
+      handoff,
+      hints,
+      tombstoneGraceMs,
+      base.quorumChanges,
+      this.rebalancer?.isCleaningUp,
+    );
     leaders.mayHoldOrphansFor = (id) => this.orphanSweep.mayHoldFor(id);
     this.#register(base, routes.partitionCount);
   }

@@ -20,6 +20,7 @@ export function assembleComparison(
   const catchUp = new CatchUp({
     selfId: membership.self.id,
     timers: world.timers,
+    log: world.log,
     leaders,
     others: peers,
     coverage: new SyncCoverage(
@@ -34,6 +35,9 @@ export function assembleComparison(
       },
       stored.syncRecord,
     ),
+    changes: base.quorumChanges,
+    compareKeyspaces: (peer) => agreement.compare(peer),
+    flush: () => replica.flush(),
     gossip: async ({ id }) => (await gossip?.compareWith(id)) === undefined,
     // While a new N is rolled out, its keys catch up through hints alone, because some peers have no trees for it.
     compare: (peer) => antiEntropy.compareAll(peer, (n) => !agreement.lacks(peer.id, n)),

@@ -35,7 +35,8 @@ export function assembleRequestPath(
         awaitsCluster: base.gossip && formerClusterWait(world.clock, base.gossip, () => databases.wasGreeted),
         evicts: () => replica.space.isEvicting,
         hasNoHints: () => hints.loaded && hints.count === 0,
-        compare: (peer) => antiEntropy.compareAll(peer),
+        // After a lower N, rows may still be on nodes that share no trees with this one.
+        compare: async (peer) => base.quorumChanges.unfilled.length === 0 && antiEntropy.compareAll(peer),
       },
       stored.strict,
     );

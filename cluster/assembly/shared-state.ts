@@ -45,7 +45,7 @@ export class SharedState {
   constructor(base: NodeBase) {
     const { counters, hybridClock, membership, options, peers, queries, replica, store, stored, upgrade, world } = base;
     const shared = { world, store, peers, hybridClock, self: membership.self.id };
-    this.keyspaceAgreement = new KeyspaceAgreement(world.log, options.keyspaces);
+    this.keyspaceAgreement = new KeyspaceAgreement(world.log, base.quorumChanges);
     this.portRegistry = new PortRegistry(membership.self, options.clientPorts);
     const leaseMs = options.keyspaces.some(allowsLeases) ? GRANT_MS : 0;
     this.databases = new Databases({ ...shared, replica, counters, leaseMs }, stored.databases);

@@ -8,6 +8,7 @@ import { mergeRow, readLocal } from '../background/replica-calls.js';
 import { chunksOf } from '../bytes/chunks.js';
 import { countReachable, isReachable, type Target } from '../placement/target.js';
 import { sleep } from '../ports/timers.js';
+import { otherPrimaries } from '../quorum/changed-quorums.js';
 import type { QuorumDependencies, ReadDependencies } from '../quorum/dependencies.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { encodeSameVersions, type HeldVersion, isSame as isSameVersion } from '../quorum/same-versions.js';
@@ -253,12 +254,15 @@ export class ReplicaSync {
 
   /** Returns the reachable primaries, caught-up ones first, and how many of them must match. */
   #peersOf(address: Address): { peers: Peer[]; needed: number } {
-    const { keyspaces, leaders, replica } = this.#node;
-    const { targets, n } = placementOf(this.#node, address);
+    const { keyspaces, leaders, quorumChanges, replica } = this.#node;
+    const placement = placementOf(this.#node, address);
+    const { targets, n } = placement;
+    const others = quorumChanges.ofRow(address).flatMap((change) => otherPrimaries(this.#node, placement, change));
     const primaries = targets
-      .slice(0, n)
+      .filter((target, position) => position < n || others.includes(target))
       .sort((a, b) => Number(leaders.isNodeCaughtUp(b)) - Number(leaders.isNodeCaughtUp(a)));
     const peers = primaries.flatMap(({ peer }) => (peer?.reachable() === true ? [peer] : []));
+    if (others.length > 0) return { peers, needed: peers.length };
     const r = replica.health.mayLackOwnWrites ? n : keyspaces.ofRow(address).r;
     return { peers, needed: Math.min(r - 1, peers.length) };
   }

@@ -168,7 +168,7 @@ export class Batch {
     const { quorum, strict } = this.deps;
     const keyspace = quorum.keyspaces.ofRow(address);
     const placement = quorum.routes.placement(address.partition, keyspace.n);
-    if (!placement.isPrimary) return undefined;
+    if (!placement.isPrimary || quorum.quorumChanges.affect(address)) return undefined;
     if (this.#locks?.isEnded === true || this.strict !== undefined || (strict.isOn && strict.covers(address)))
       return undefined;
     // Unrelated jobs share the batch of a tick, and none should wait for another's stronger durability.

@@ -202,6 +202,8 @@ export class KeyReader {
     hideByHeader(elements, address, held);
     // A one-row sibling means that another node wrote the collection, so the cached state is stale.
     if (sibling !== undefined) this.large.invalidate(address);
+    // A node with another N may have chosen another leader.
+    else if (quorum.quorumChanges.affect(address)) this.large.sync.invalidate(address);
     const own = isStrict === true ? await elements.summary(address).catch(storeFailure) : undefined;
     const summary =
       own ??

@@ -448,7 +448,7 @@ export class Tx implements Keys, CommandRun {
     // The key may have been deleted on other replicas, so only a caught-up primary may increment it.
     const { quorum } = this.batch.deps;
     const placement = placementOf(quorum, address);
-    if (use.kind !== 'increment' || !placement.isPrimary) return false;
+    if (use.kind !== 'increment' || !placement.isPrimary || quorum.quorumChanges.affect(address)) return false;
     const { w } = quorum.keyspaces.ofRow(address);
     return !quorum.leaders.mayMissWrites(placement, w, [placement.targets[placement.ownPosition]]);
   }

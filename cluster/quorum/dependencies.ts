@@ -5,6 +5,7 @@
 import type { Counters } from '../counters.js';
 import type { PathCounts } from '../paths.js';
 import type { Keyspaces } from '../placement/keyspaces/keyspaces.js';
+import type { QuorumChanges } from '../placement/keyspaces/quorum-changes.js';
 import type { Routes } from '../placement/routes.js';
 import type { LatencyRecorder } from '../ports/latency.js';
 import type { World } from '../ports/world.js';
@@ -69,6 +70,7 @@ export interface ReadDependencies extends PlacementDependencies {
   readonly hedges: HedgeQueue;
   readonly leaseGrants: LeaseGrants;
   readonly leaders: LeaderView;
+  readonly quorumChanges: QuorumChanges;
   readonly getLatency: LatencyRecorder;
   /**
    * A fallback's objects that are older than this are not passed to primaries (see `mayBeReaped`). At most the

@@ -24,6 +24,7 @@ import {
 } from '../versioning/encoded.js';
 import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { GetHandler, Peer } from '../wire/peer.js';
+import { mayMissOtherWrites } from './changed-quorums.js';
 import { rejectsCounter } from './counter-overflow.js';
 import type { ReadDependencies } from './dependencies.js';
 import { localReplicaCounts, mayBeReaped, primaryCoveredLocally } from './fallbacks.js';
@@ -51,7 +52,8 @@ export function readLocally(
   const { counters, getLatency, leaders, replica } = node;
   if (!placement.isPrimary || readersWanted(keyspace, placement) > 1 || holdersWanted(keyspace, placement) > 1)
     return undefined;
-  if (!leaders.areAllCaughtUp || !replica.serves(address.partition)) return undefined;
+  if (!leaders.areAllCaughtUp || !replica.serves(address.partition) || node.quorumChanges.affect(address))
+    return undefined;
   const object = replica.peek(address);
   if (object === undefined) return undefined;
   counters.coordinated_gets++;
@@ -191,20 +193,33 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
   #mayMissWrites(): boolean {
     const { leaders } = this.node;
     const { r, sloppy, w, n: nodes } = this.keyspace;
-    const { isPrimary, n, ownPosition, targets } = this.placement;
+    const { isPrimary } = this.placement;
     // Without fallbacks, any R replicas include one of the W. With R + W <= N, stale reads are allowed.
     if (!sloppy || r + w <= nodes || (isPrimary && leaders.areAllCaughtUp)) return false;
-    const responders = targets.filter((target, position) => {
-      if (position === ownPosition) return this.#isLocalReadable() && localReplicaCounts(this.placement);
+    const responders = this.#responders(this.#isLocalReadable() && localReplicaCounts(this.placement));
+    return leaders.mayMissWrites(this.placement, w, responders);
+  }
+
+  /** Likewise for a write under another N or W, which any node may have. */
+  #mayMissOtherWrites(): boolean {
+    const { address, node, placement } = this;
+    if (!node.quorumChanges.affect(address)) return false;
+    const responders = this.#responders(this.#isLocalReadable());
+    return node.quorumChanges.ofRow(address).some((change) => mayMissOtherWrites(node, placement, change, responders));
+  }
+
+  #responders(includesLocal: boolean): Target[] {
+    const { n, ownPosition, targets } = this.placement;
+    return targets.filter((target, position) => {
+      if (position === ownPosition) return includesLocal;
       return position < n ? this.#hasResponded(position) : this.#otherResponders?.includes(target);
     });
-    return leaders.mayMissWrites(this.placement, w, responders);
   }
 
   #queryUntilQuorum(nowUs: number): void {
     let sent = true;
     while (sent && this.#tally.attainable < this.#responsesWanted)
-      sent = this.#queryNext(nowUs, this.#tally.attainable < this.#r);
+      sent = this.#queryNext(nowUs, this.keyspace.sloppy && this.#tally.attainable < this.#r);
   }
 
   /** To learn that a replica has the result is cheaper than to send it, unless the replica is late. */
@@ -213,7 +228,7 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
   }
 
   /** Reads one more reachable replica, the one expected to respond first. Returns whether there was one. */
-  #queryNext(nowUs: number, mayBeFallback = true): boolean {
+  #queryNext(nowUs: number, mayBeFallback = this.keyspace.sloppy): boolean {
     let position = nextPrimary(this.placement, this.#queriedMask, nowUs);
     if (position < 0 && mayBeFallback) position = this.#takeNextFallback();
     const peer = this.placement.targets[position]?.peer;
@@ -239,7 +254,6 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
   }
 
   #takeNextFallback(): number {
-    if (!this.keyspace.sloppy) return -1;
     const { targets } = this.placement;
     while (this.#nextFallback < targets.length) {
       const position = this.#nextFallback++;
@@ -286,10 +300,10 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
       this.#finish(this.#localFailure ?? { code: 'ReadQuorumNotMet', answered: tally.successes, needed: this.#r });
     }
     if (verdict !== QUORUM_MET || (tally.successes < this.#responsesWanted && tally.outstanding > 0)) return;
-    if (!this.#mayMissWrites()) this.#finish(undefined);
-    else if (tally.outstanding === 0 && !this.#queryNext(this.node.world.clock.monotonicUs())) {
+    if (!this.#mayMissWrites() && !this.#mayMissOtherWrites()) this.#finish(undefined);
+    else if (tally.outstanding === 0 && !this.#queryNext(this.node.world.clock.monotonicUs(), true)) {
       const { n, targets } = this.placement;
-      const needed = targets.length - Math.min(this.keyspace.w, n) + 1;
+      const needed = Math.max(targets.length - Math.min(this.keyspace.w, n), tally.successes) + 1;
       this.#finish({ code: 'ReadQuorumNotMet', answered: tally.successes, needed });
     }
   }

@@ -48,6 +48,7 @@ export class MultiGet<T> {
     const { leaders, replica } = this.node;
     if (!placement.isPrimary || !leaders.areAllCaughtUp || readersWanted(keyspace, placement) !== 2) return false;
     if (holdersWanted(keyspace, placement) > 2 || !replica.serves(address.partition)) return false;
+    if (this.node.quorumChanges.affect(address)) return false;
     const object = replica.peek(address);
     if (object === undefined) return false;
     const check = this.#checkFor(placement);

@@ -15,7 +15,8 @@ export function readUnderLease(
   placement: Placement,
 ): ObjectBytes | null | undefined {
   const { counters, getLatency, leases, replica } = quorum;
-  if (!placement.isPrimary || !leases.covers(address, keyspace, placement)) return undefined;
+  if (!placement.isPrimary || quorum.quorumChanges.affect(address) || !leases.covers(address, keyspace, placement))
+    return undefined;
   // Other replicas store the rows of a commit record before the leader does.
   if (!(table.isEmpty || table.isFree(address.name)) || leases.takesSample()) return undefined;
   const object = replica.peek(address);

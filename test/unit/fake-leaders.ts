@@ -21,7 +21,6 @@ export class FakeLeaders implements LeaderView {
   readonly epoch = 1;
   readonly stalls = 0;
   readonly termOf = () => 1;
-  readonly caughtUpEpochOf = () => 1;
   readonly claims = new ClaimIndex([]);
   readonly claimOn = () => undefined;
   readonly hasFullShare = () => true;

@@ -6,6 +6,7 @@ import type { Failure } from '../../cluster/failure.js';
 import type { Member } from '../../cluster/membership/membership.js';
 import { newPathCounts } from '../../cluster/paths.js';
 import { type KeyspaceRow, Keyspaces } from '../../cluster/placement/keyspaces/keyspaces.js';
+import { QuorumChanges } from '../../cluster/placement/keyspaces/quorum-changes.js';
 import { Routes } from '../../cluster/placement/routes.js';
 import type { World } from '../../cluster/ports/world.js';
 import { type BatchVerdict, decodeBatch, VERDICTS } from '../../cluster/quorum/batches/batch-message.js';
@@ -201,6 +202,7 @@ export class ScriptedNode {
       keyspaces,
       counters,
       hints,
+      quorumChanges: new QuorumChanges(keyspaces),
       strayCopyMaxMs: options.strayCopyMaxMs ?? Number.POSITIVE_INFINITY,
       hedges: new HedgeQueue(world.timers, world.clock, () => peers.map((peer) => peer.asPeer()), 1000),
       leaders,

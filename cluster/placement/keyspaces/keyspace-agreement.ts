@@ -6,51 +6,53 @@
  * The query is sent on every new link, which also covers a node that restarts with different keyspaces.
  *
  * ```
- *   request    digest 32: SHA-256 of the requester's keyspaces (`keyspaceText`)
+ *   request    digest 32: SHA-256 of the requester's keyspaces (`keyspaceText`) | since version 17, that text
  *   response   u8 1: they match
  *              u8 2, followed by the responder's keyspaces
+ *              u8 3, followed by its record (`keyspace-record.ts`), if it needs a fill and the request had a text
  * ```
  */
 import { createHash } from 'node:crypto';
+import { tryDecode } from '../../bytes/byte-fields.js';
+import { decode, encode, prefixed } from '../../bytes/codecs.js';
 import type { Log } from '../../ports/log.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
-import { keyspaceDifference, keyspacesIn, keyspaceText, replicationFactorsIn, writeZonesIn } from './keyspace-text.js';
-import type { KeyspaceRow, Keyspaces, Quorums } from './keyspaces.js';
+import { KEYSPACE_TEXTS } from './keyspace-record.js';
+import { keyspaceDifference, replicationFactorsIn, writeZonesIn } from './keyspace-text.js';
 import { KEYSPACE_DIFFERENCE_CHARS_MAX } from './limits.js';
+import type { QuorumChanges } from './quorum-changes.js';
 
 const SAME = 1;
 const OTHER = 2;
+const UNFILLED = 3;
+const DIGEST_BYTES = 32;
 /** Maximum bytes read from a peer's keyspace text. No configuration is larger. */
 const TEXT_BYTES_MAX = 256 * 1024;
 
 export class KeyspaceAgreement {
-  /** Called when a peer whose keyspaces differed from this node's reports keyspaces again. */
-  onReplaced: (id: NodeId, before: Keyspaces<Quorums>) => void = () => undefined;
   readonly #log: Log;
   readonly #text: string;
-  readonly #digest: Buffer;
+  readonly #request: Buffer;
   readonly #differences = new Map<NodeId, string>();
-  readonly #differing = new Map<NodeId, Keyspaces<Quorums> | undefined>();
   readonly #ns = new Map<NodeId, readonly number[]>();
   readonly #writeZones = new Map<NodeId, number>();
 
-  constructor(log: Log, rows: readonly KeyspaceRow[]) {
+  constructor(
+    log: Log,
+    private readonly changes: QuorumChanges,
+  ) {
     this.#log = log;
-    this.#text = keyspaceText(rows);
-    this.#digest = createHash('sha256').update(this.#text, 'latin1').digest();
+    this.#text = changes.text;
+    const text = Buffer.from(this.#text, 'latin1');
+    this.#request = Buffer.concat([createHash('sha256').update(text).digest(), text]);
   }
 
   /** The peers whose last reported keyspaces differ from this node's, each with a description of the difference. */
   differences(): ReadonlyMap<NodeId, string> {
     return this.#differences;
-  }
-
-  /** The keyspaces that the peer has last reported, unless they are those of this node. */
-  differingKeyspacesOf(id: NodeId): Keyspaces<Quorums> | undefined {
-    return this.#differing.get(id);
   }
 
   /** Whether the peer is known to have no keyspace with this N. */
@@ -65,22 +67,33 @@ export class KeyspaceAgreement {
 
   /** Handles `QUERY_KIND.keyspaces`. */
   readonly respond: QueryResponder = (_from, body, reply) => {
-    if (body.equals(this.#digest)) reply(Buffer.of(SAME));
+    const hasText = body.length > DIGEST_BYTES;
+    const isSame = body.subarray(0, DIGEST_BYTES).equals(this.#request.subarray(0, DIGEST_BYTES));
+    // The requester may write before this node has a link to it.
+    if (hasText && !isSame) this.changes.noteWriter(body.toString('latin1', DIGEST_BYTES, TEXT_BYTES_MAX));
+    const { unfilled } = this.changes;
+    if (hasText && unfilled.length > 0) reply(encode(prefixed(UNFILLED, KEYSPACE_TEXTS), [this.#text, ...unfilled]));
+    else if (isSame) reply(Buffer.of(SAME));
     else reply(Buffer.concat([Buffer.of(OTHER), Buffer.from(this.#text, 'latin1')]));
   };
 
-  /** Compares the keyspaces with a peer on a new link. Never rejects. */
-  async compare(peer: Peer): Promise<void> {
+  /** Compares the keyspaces with a peer. Resolves to whether it has responded. Never rejects. */
+  async compare(peer: Peer): Promise<boolean> {
     let reply: Buffer | string = 'timeout';
-    while (reply === 'timeout') reply = await queryPeer(peer, QUERY_KIND.keyspaces, this.#digest);
-    if (typeof reply === 'string' || reply.length === 0) return;
-    const text = reply.readUInt8(0) === SAME ? this.#text : reply.toString('latin1', 1, TEXT_BYTES_MAX);
-    const before = this.#differing.get(peer.id);
-    this.#differing.set(peer.id, text === this.#text ? undefined : keyspacesIn(text));
-    if (before !== undefined) this.onReplaced(peer.id, before);
+    while (reply === 'timeout') reply = await queryPeer(peer, QUERY_KIND.keyspaces, this.#request);
+    const [text, ...unfilled] = typeof reply === 'string' ? [] : this.#textsIn(reply);
+    if (text === undefined) return false;
+    this.changes.noteReport(peer.id, { current: text, unfilled });
     this.#ns.set(peer.id, replicationFactorsIn(text));
     this.#writeZones.set(peer.id, writeZonesIn(text));
     this.#record(peer, keyspaceDifference(this.#text, text));
+    return true;
+  }
+
+  #textsIn(reply: Buffer): readonly string[] {
+    if (reply.length === 0) return [];
+    if (reply[0] === UNFILLED) return tryDecode(() => decode(KEYSPACE_TEXTS, reply.subarray(1))) ?? [];
+    return [reply[0] === SAME ? this.#text : reply.toString('latin1', 1, TEXT_BYTES_MAX)];
   }
 
   #record({ id, address }: Peer, difference: string): void {

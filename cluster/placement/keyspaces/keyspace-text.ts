@@ -62,7 +62,7 @@ export function keyspacesIn(text: string): Keyspaces<Quorums> | undefined {
     const [prefix, quorums] = [unquoted(quoted), QUORUMS.exec(settings)];
     if (prefix === undefined || quorums === null) return [];
     const [n, r, w] = quorums.slice(1).map(Number);
-    return [{ prefix, n, r, w, strict: settings.includes(' strict=yes') }];
+    return [{ prefix, n, r, w, sloppy: settings.includes(' sloppy=yes'), strict: settings.includes(' strict=yes') }];
   });
   return rows.some(({ prefix }) => prefix === '') ? new Keyspaces<Quorums>(rows) : undefined;
 }

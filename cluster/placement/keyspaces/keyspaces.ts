@@ -32,7 +32,7 @@ export interface KeyspaceRow {
 }
 
 /** The settings of a keyspace that decide whether a read meets every acknowledged write. */
-export type Quorums = Pick<KeyspaceRow, 'prefix' | 'n' | 'r' | 'w' | 'strict'>;
+export type Quorums = Pick<KeyspaceRow, 'prefix' | 'n' | 'r' | 'w' | 'sloppy' | 'strict'>;
 
 /** The configured keyspaces. A small cluster may have fewer replicas than N; the `Placement` says how many. */
 export class Keyspaces<Row extends Quorums = KeyspaceRow> {

@@ -286,10 +286,6 @@ export class LeaderSelection implements LeaderView {
     return this.#eligibility.isCaughtUp(id);
   }
 
-  caughtUpEpochOf(id: NodeId): number {
-    return this.#eligibility.of(id).caughtUp;
-  }
-
   /** Whether the node has announced itself, and has not caught up since. */
   isKnownToLag(id: NodeId): boolean {
     return this.#eligibility.isKnownToLag(id);

@@ -59,8 +59,6 @@ export interface LeaderView {
    * A number that changes whenever the node becomes eligible or ineligible, and so loses the locks that it has granted.
    */
   termOf(id: NodeId): number;
-  /** The last epoch in which the node has caught up, or 0. */
-  caughtUpEpochOf(id: NodeId): number;
   /** How many stalls `checkStall` has detected. */
   readonly stalls: number;
   /** HOT PATH. Whether this node leads the key, and all reachable nodes know it. */

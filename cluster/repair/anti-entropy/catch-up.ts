@@ -4,10 +4,13 @@
  * other holders.
  *
  * A node that has rejected writes needs the same sync before its copies are complete, but keeps leading and serving.
+ * So does a node after a change of the quorums, whose *fill* is a sync with every peer.
  */
 
 import { Pause } from '../../background/pause.js';
 import type { BackgroundTask } from '../../background/task.js';
+import type { QuorumChanges } from '../../placement/keyspaces/quorum-changes.js';
+import type { Log } from '../../ports/log.js';
 import { StoreError } from '../../ports/store.js';
 import type { Timers } from '../../ports/timers.js';
 import { encodeOwedTo, HINT_COUNT_QUERY } from '../../quorum/eligibility/eligibility-message.js';
@@ -16,18 +19,24 @@ import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
-import { CATCH_UP_RETRY_MS, RECORD_CHECK_MS, RESYNC_WAIT_MS_MAX, RESYNC_WAIT_MS_MIN } from './limits.js';
+import { CATCH_UP_RETRY_MS, FILL_RETRY_MS, RECORD_CHECK_MS, RESYNC_WAIT_MS_MAX, RESYNC_WAIT_MS_MIN } from './limits.js';
 import type { SyncCoverage, Synced } from './sync-coverage.js';
 
 interface CatchUpDependencies {
   readonly selfId: NodeId;
   readonly timers: Timers;
+  readonly log: Log;
   readonly leaders: LeaderSelection;
   readonly others: { values(): Iterable<Peer> };
   readonly coverage: Pick<
     SyncCoverage,
-    'dueRecord' | 'fellowReplicas' | 'isEnough' | 'keep' | 'needsAllPeers' | 'needsFallbacks'
+    'dueRecord' | 'fellowReplicas' | 'isEnough' | 'keep' | 'needsAllPeers' | 'needsFallbacks' | 'stablePlacements'
   >;
+  readonly changes: QuorumChanges;
+  /** Updates `changes` from the peer. Resolves to whether it has responded. */
+  readonly compareKeyspaces: (peer: Peer) => Promise<boolean>;
+  /** Makes the replica's rows durable. Rejects with `StoreError`. */
+  readonly flush: () => Promise<void>;
   /** Resolves to whether this node has compared its membership and ownership with a peer's. */
   readonly gossip: (peer: Peer) => Promise<boolean>;
   /**
@@ -41,6 +50,7 @@ export class CatchUp implements BackgroundTask {
   readonly #pause: Pause;
   #running: Promise<void> | undefined;
   #recording: Promise<void> | undefined;
+  #filling: Promise<void> | undefined;
   #isStopped = false;
   /** The peers that were not synced yet when this node last counted as caught up. Empty without `needsAllPeers`. */
   #unsynced = new Set<NodeId>();
@@ -69,6 +79,13 @@ export class CatchUp implements BackgroundTask {
     return this.#resyncing !== undefined;
   }
 
+  /** Whether a fill is in progress, which any node would interrupt by stopping. */
+  get isFilling(): boolean {
+    const { changes, others } = this.deps;
+    if (changes.unfilled.length === 0 || changes.hasOtherWriters) return false;
+    return [...others.values()].every((peer) => peer.reachable());
+  }
+
   /**
    * Call when the local replica rejects a write, or lacks one of its own that `isInDoubt`. Hints do not cover it,
    * because the node is reachable. Resolves once it is recovered.
@@ -84,12 +101,14 @@ export class CatchUp implements BackgroundTask {
     this.deps.leaders.onEligible(() => this.#begin());
     this.#begin();
     this.#recording = this.#keepRecord();
+    this.deps.changes.onChange = () => this.#beginFill();
+    this.#beginFill();
   }
 
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#pause.stop();
-    await Promise.all([this.#running, this.#resyncing, this.#recording]);
+    await Promise.all([this.#running, this.#resyncing, this.#recording, this.#filling]);
   }
 
   #begin(): void {
@@ -129,6 +148,47 @@ export class CatchUp implements BackgroundTask {
       }
       waitMs = isKept ? RECORD_CHECK_MS : Math.min(2 * waitMs, RESYNC_WAIT_MS_MAX);
     }
+  }
+
+  #beginFill(): void {
+    if (this.deps.changes.isActive && !this.#isStopped) this.#filling ??= this.#fill();
+  }
+
+  /** Runs until this node and all peers are filled. */
+  async #fill(): Promise<void> {
+    const { changes, compareKeyspaces, log, others } = this.deps;
+    log.info({}, 'the quorums of some keys have changed: reads consult more nodes until all replicas are filled');
+    while ((await this.#pause.sleep(FILL_RETRY_MS)) && changes.isActive) {
+      const peers = [...others.values()];
+      changes.retain((id) => peers.some((peer) => peer.id === id && peer.reachable()));
+      if (changes.hasOtherWriters) continue;
+      const responded = await Promise.all(peers.map((peer) => peer.reachable() && compareKeyspaces(peer)));
+      if (responded.includes(false) || changes.hasOtherWriters || changes.unfilled.length === 0) continue;
+      const { version } = changes;
+      if (!(await this.#fetchAll(peers)) || changes.version !== version) continue;
+      changes.markFilled();
+      log.info({}, 'this node has all writes from before the change of the quorums');
+    }
+    this.#filling = undefined;
+  }
+
+  /** Returns whether every row that a peer had of this node's partitions is now durable here. */
+  async #fetchAll(peers: readonly Peer[]): Promise<boolean> {
+    const { coverage, flush, selfId } = this.deps;
+    // Receivers are not compared, and a retiring holder's rows may become orphans at any time.
+    const before = coverage.stablePlacements();
+    if (before === undefined) return false;
+    // Hints and orphans come first, so that the comparisons pass them on to the other primaries.
+    if ((await Promise.all(peers.map((holder) => mayHoldHints(holder, selfId)))).includes(true)) return false;
+    for (const peer of peers) if (this.#isStopped || !(await this.#syncWith(peer))) return false;
+    try {
+      await flush();
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      return false;
+    }
+    const after = coverage.stablePlacements();
+    return after?.length === before.length && after.every((placement, at) => placement === before[at]);
   }
 
   /** Returns false if a new epoch has started or the node is stopping. */

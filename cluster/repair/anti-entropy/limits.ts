@@ -40,5 +40,7 @@ export const CATCH_UP_RETRY_MS = 200;
  */
 export const RESYNC_WAIT_MS_MIN = 1_000;
 export const RESYNC_WAIT_MS_MAX = 16_000;
+/** After a change of the quorums, how often a node retries its fill and asks its peers about theirs. */
+export const FILL_RETRY_MS = 500;
 /** How often a node checks whether its record of catch-up (`sync-record.ts`) is outdated. */
 export const RECORD_CHECK_MS = 2_000;

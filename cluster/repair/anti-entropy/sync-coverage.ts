@@ -59,6 +59,12 @@ export class SyncCoverage {
     return isMoving || !membership.nodes().every(hasReported) ? undefined : record;
   }
 
+  /** This node's placements, which stay the same objects while no holder changes. Undefined while one is moving. */
+  stablePlacements(): Placement[] | undefined {
+    const placements = this.deps.keyspaces.rows().flatMap((row) => this.#placementsOf(row));
+    return placements.some(({ isMoving }) => isMoving) ? undefined : placements;
+  }
+
   /** Rejects with `StoreError`. */
   async keep(record: SyncRecord): Promise<void> {
     await this.deps.save(record);

@@ -5,6 +5,7 @@
  */
 import { BackgroundLoop } from '../../background/loop.js';
 import { chunksByBytes } from '../../bytes/chunks.js';
+import type { QuorumChanges } from '../../placement/keyspaces/quorum-changes.js';
 import { StoreError } from '../../ports/store.js';
 import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
@@ -26,6 +27,8 @@ import { OrphanHandoff } from './orphan-handoff.js';
 interface Progress {
   /** The first call of `mayHoldFor`. Earlier sweeps skipped the node's hinted rows. */
   readonly askedUs: number;
+  /** That of `QuorumChanges`. A node with another N may have written new orphans since. */
+  readonly version: number;
   /** The partitions whose orphans the node has. */
   readonly delivered: Set<Partition>;
 }
@@ -36,7 +39,7 @@ export class OrphanSweep extends BackgroundLoop {
   readonly #handoff: OrphanHandoff;
   readonly #progress = new Map<NodeId, Progress>();
   /** The Ns of the keyspaces that a catch-up waits for. Without fallbacks, or with W = 1, it does not. */
-  readonly #awaitedNs: readonly number[];
+  readonly #catchUpNs: readonly number[];
   #awaitedUntilUs = 0;
   #next = 0;
 
@@ -48,11 +51,12 @@ export class OrphanSweep extends BackgroundLoop {
     private readonly node: HandoffNode,
     private readonly hints: HintedHandoff,
     graceMs: number,
+    private readonly changes: Pick<QuorumChanges, 'isActive' | 'version'>,
     isCleared: (partition: Partition, n: number) => boolean = () => false,
   ) {
     super(node.world.timers);
     this.#isCleared = isCleared;
-    this.#awaitedNs = node.keyspaces.rows().flatMap(({ n, w, sloppy }) => (sloppy && w > 1 ? n : []));
+    this.#catchUpNs = node.keyspaces.rows().flatMap(({ n, w, sloppy }) => (sloppy && w > 1 ? n : []));
     this.#cleanup = new FallbackCleanup(node, (address) => hints.isHinted(address));
     this.#handoff = new OrphanHandoff(node, this.#cleanup, graceMs);
   }
@@ -73,8 +77,9 @@ export class OrphanSweep extends BackgroundLoop {
     const peer = peers.get(id);
     const nowUs = world.clock.monotonicUs();
     let progress = this.#progress.get(id);
-    if (progress === undefined || peer?.reachable() !== true || progress.askedUs < nowUs - peer.view().forMs * 1000)
-      progress = { askedUs: nowUs, delivered: new Set() };
+    const { version } = this.changes;
+    if (progress?.version !== version || !peer?.reachable() || progress.askedUs < nowUs - peer.view().forMs * 1000)
+      progress = { askedUs: nowUs, version, delivered: new Set() };
     if (peer !== undefined) this.#progress.set(id, progress);
     const belongsThere = (partition: Partition, n: number): boolean =>
       !routes.isOwn(partition, n) &&
@@ -89,6 +94,11 @@ export class OrphanSweep extends BackgroundLoop {
       return true;
     }
     return false;
+  }
+
+  /** A fill waits for the orphans of all keyspaces. */
+  get #awaitedNs(): readonly number[] {
+    return this.changes.isActive ? this.node.keyspaces.ns : this.#catchUpNs;
   }
 
   get #isAwaited(): boolean {
@@ -148,7 +158,7 @@ export class OrphanSweep extends BackgroundLoop {
       if (!this.#isAwaited && !(await throttle.admit('hints', rows.length))) return false;
       const orphans = rows
         .filter(({ address }) => !ownsKey(this.node, address) && !this.hints.isHinted(address))
-        .filter(({ address }) => !this.#isCleared(partition, keyspaces.ofRow(address).n));
+        .filter(({ address }) => this.changes.isActive || !this.#isCleared(partition, keyspaces.ofRow(address).n));
       for (const batch of chunksByBytes(orphans, ({ record }) => record.length, SWEEP_BYTES_MAX, SWEEP_ORPHANS)) {
         if (!(await throttle.admit('hints', batch.length)) || this.pause.isStopped) return false;
         const lacking = await Promise.all(batch.map((orphan) => this.#handoff.handOff(orphan, this.#isAwaited)));

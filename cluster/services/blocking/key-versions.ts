@@ -147,6 +147,7 @@ export class KeyVersions {
     const byNode = new Map<Peer | undefined, number[]>();
     const choices = new Map<Placement, Choice>();
     addresses.forEach((address, at) => {
+      if (this.node.quorumChanges.affect(address)) return;
       const keyspace = keyspaces.ofRow(address);
       const placement = routes.placement(address.partition, keyspace.n);
       const leader = leaders.leaderOf(placement, address);

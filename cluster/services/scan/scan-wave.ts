@@ -7,8 +7,10 @@
 
 import { addTo } from '../../bytes/add-to.js';
 import type { Failure } from '../../failure.js';
+import type { QuorumChange } from '../../placement/keyspaces/quorum-changes.js';
 import { isReachable, type Target } from '../../placement/target.js';
 import type { Timer } from '../../ports/timers.js';
+import { mayMissOtherWrites } from '../../quorum/changed-quorums.js';
 import type { ReadDependencies } from '../../quorum/dependencies.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
@@ -47,6 +49,7 @@ export function runWave(
 
 class ScanWave {
   readonly #reads: readonly PartitionRead[];
+  readonly #changes: readonly QuorumChange[];
   #pending: number;
   #hedge: Timer | undefined;
 
@@ -66,12 +69,13 @@ class ScanWave {
       outstanding: 0,
       outcome: undefined,
     }));
+    this.#changes = node.quorumChanges.under('');
     this.#pending = this.#reads.length;
   }
 
   start(): void {
     const { leaders, world } = this.node;
-    if (!leaders.areAllCaughtUp) {
+    if (!leaders.areAllCaughtUp || this.#changes.length > 0) {
       this.#send(this.#reads, unqueriedPrimaries);
       return;
     }
@@ -132,10 +136,9 @@ class ScanWave {
   #advance(read: PartitionRead): void {
     if (read.outcome !== undefined) return;
     const { quorums, received, late, outstanding, position } = read;
-    const { leaders } = this.node;
     const spare = unqueriedPrimaries(read);
     const isAnyAwaited = outstanding + late.size + spare.length > 0;
-    if (quorums.every((quorum) => missingResponses(leaders, quorum, [...received.keys()], isAnyAwaited) === 0)) {
+    if (quorums.every((quorum) => this.#missing(quorum, [...received.keys()], isAnyAwaited) === 0)) {
       this.#finish(read, this.#merged(read));
       return;
     }
@@ -145,9 +148,9 @@ class ScanWave {
       return;
     }
     const responders = [...received.keys(), ...late];
-    const missing = quorums.map((quorum) => missingResponses(leaders, quorum, responders, false));
+    const missing = quorums.map((quorum) => this.#missing(quorum, responders, false));
     const lacking = missing.findIndex((count) => count > 0);
-    const fallbacks = fallbacksOf(read, missing);
+    const fallbacks = fallbacksOf(read, missing, this.#changes.length > 0);
     if (lacking < 0) this.#finish(read, { keys: [], examined: 0, upTo: position.after });
     else if (fallbacks.length > 0) this.#send([read], () => fallbacks);
     else {
@@ -157,10 +160,17 @@ class ScanWave {
     }
   }
 
+  #missing(quorum: ScanQuorum, responders: readonly Target[], isAnyAwaited: boolean): number {
+    const { node } = this;
+    const mayMiss = (change: QuorumChange): boolean => mayMissOtherWrites(node, quorum.placement, change, responders);
+    return missingResponses(node.leaders, quorum, responders, isAnyAwaited) || Number(this.#changes.some(mayMiss));
+  }
+
   #merged({ quorums, received }: PartitionRead): MergedPage {
     const { keyspaces } = this.node;
     const pages = Array.from(received, ([target, page]): ReceivedPage => {
-      const roles = quorums.map((quorum) => roleOf(quorum, target));
+      // After a change of the quorums any node may have the latest write, so a read decides unless all agree.
+      const roles = quorums.map((quorum) => (this.#changes.length > 0 ? 'primary' : roleOf(quorum, target)));
       return { page, role: (key) => roles[quorumClassOf(this.classes, keyspaces, key)] ?? 'none' };
     });
     return this.query.findsSiblings ? siblingCandidates(pages) : mergePages(pages);
@@ -180,10 +190,15 @@ function unqueriedPrimaries({ quorums, queried }: PartitionRead): readonly Targe
   return [...primaries].filter((target) => isReachable(target) && !queried.has(target));
 }
 
-/** Picks one fallback for each missing response. */
-function fallbacksOf({ quorums, queried }: PartitionRead, missing: readonly number[]): readonly Target[] {
+/** Picks one fallback for each missing response. With `isAnyUseful`, also for keyspaces that are not sloppy. */
+function fallbacksOf(
+  { quorums, queried }: PartitionRead,
+  missing: readonly number[],
+  isAnyUseful: boolean,
+): readonly Target[] {
   const isLeft = (target: Target): boolean => isReachable(target) && !queried.has(target);
-  return [...new Set(quorums.flatMap(({ fallbacks }, at) => fallbacks.filter(isLeft).slice(0, missing[at])))];
+  const candidatesOf = ({ fallbacks, placement }: ScanQuorum) => (isAnyUseful ? placement.targets : fallbacks);
+  return [...new Set(quorums.flatMap((quorum, at) => candidatesOf(quorum).filter(isLeft).slice(0, missing[at])))];
 }
 
 function roleOf({ primaries, fallbacks }: ScanQuorum, target: Target): HolderRole {

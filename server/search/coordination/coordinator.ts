@@ -14,7 +14,7 @@ import { SearchError } from '../search-error.js';
 import type { Attempt } from './attempt.js';
 import { newSearchCounters, newSearchPaths } from './counters.js';
 import { type Counts, countDocuments, listDocuments } from './inventory.js';
-import { KeyspaceChanges } from './keyspace-changes.js';
+import { areQuorumsChanging, QUORUMS_DIFFER } from './keyspace-changes.js';
 import { ACTIVE_SEARCHES_MAX, DIMENSIONS_PER_COST, SEARCH_THRESHOLDS, type SearchThresholds } from './limits.js';
 import { LocalSteps } from './local-steps.js';
 import { MemoryBudget } from './memory-budget.js';
@@ -65,7 +65,7 @@ export class Coordinator {
   constructor({ node, registry, indexes, scheduler, timers, random, timeoutMs }: CoordinatorParts) {
     const { counters, paths, thresholds, memory } = this;
     const newTask = (isCancelled?: () => boolean): Task => new Task(scheduler, memory, isCancelled);
-    const steps = new LocalSteps(node, indexes, new Ownership(node, random), new KeyspaceChanges(node));
+    const steps = new LocalSteps(node, indexes, new Ownership(node, random));
     const [planner, slots] = [new Planner(node), new Semaphore(ACTIVE_SEARCHES_MAX)];
     this.#parts = { node, registry, timers, steps, planner, slots, thresholds, counters, paths, newTask };
     this.#responder = new Responder(node.queries, { world: { timers, random }, registry, steps, thresholds, newTask });
@@ -117,6 +117,7 @@ export class Coordinator {
     body: (attempt: Attempt, operation: Operation) => Promise<T>,
   ): Outcome<T> {
     if (this.#operations.size >= QUEUED_SEARCHES_MAX) return OVERLOADED;
+    if (areQuorumsChanging(this.#parts.node, index)) return new SearchError(QUORUMS_DIFFER);
     const operation = new Operation(this.#parts, {
       index,
       timeoutMs: Math.min(this.#timeoutMs(), request?.timeoutMs ?? Number.POSITIVE_INFINITY),

@@ -11,7 +11,7 @@ import type { SearchRequest } from '../query/request.js';
 import type { RegisteredIndex } from '../registry/index-registry.js';
 import type { Work } from '../work.js';
 import { Declined } from './interruption.js';
-import { type KeyspaceChanges, QUORUMS_DIFFER } from './keyspace-changes.js';
+import { areQuorumsChanging, QUORUMS_DIFFER } from './keyspace-changes.js';
 import { EXCLUDED_BYTES_MAX, ITEM_BYTES, ITEMS_PER_YIELD } from './limits.js';
 import { type BodyOf, type ListedKey, type ResultOf, type Selection, STEPS, type StepName } from './messages.js';
 import type { Ownership } from './ownership.js';
@@ -47,10 +47,9 @@ export class LocalSteps {
   };
 
   constructor(
-    private readonly node: Pick<ClusterNode, 'routes' | 'hybridClock'>,
+    private readonly node: Pick<ClusterNode, 'routes' | 'hybridClock' | 'quorumChanges'>,
     private readonly indexes: LocalIndexes,
     private readonly ownership: Ownership,
-    private readonly changes: KeyspaceChanges,
   ) {}
 
   /** Rejects with an `Interruption`, a `SearchError` or `MalformedFields`. */
@@ -72,7 +71,7 @@ export class LocalSteps {
 
   *#open({ local, unsure }: Context, { index, request, body }: Step<'open'>): Work<ResultOf<'open'>> {
     const { held, compared, evaluated } = body;
-    if (this.changes.affect(index)) throw new Declined([], QUORUMS_DIFFER);
+    if (areQuorumsChanging(this.node, index)) throw new Declined([], QUORUMS_DIFFER);
     this.#requireServed(local, [...held, ...compared, ...evaluated]);
     const lacking = this.ownership.lacking(index, held);
     if (lacking.length > 0) throw new Declined(lacking);

@@ -55,7 +55,7 @@ export class Shards {
 }
 
 /** An index's prefixes, and those of the keyspaces within them, in order. Its keys change their keyspace only there. */
-export function startsOf(prefixes: readonly string[], rows: readonly Pick<KeyspaceRow, 'prefix'>[]): string[] {
+function startsOf(prefixes: readonly string[], rows: readonly Pick<KeyspaceRow, 'prefix'>[]): string[] {
   const inner = rows.filter(({ prefix }) => prefixes.some((outer) => prefix.startsWith(outer)));
   return [...new Set([...prefixes, ...inner.map(({ prefix }) => prefix)])].sort();
 }

@@ -28,7 +28,7 @@ async function totalsDuring(before: KeyspaceRow | undefined, after: KeyspaceRow 
 for (const [change, before, after] of [
   ['adds a keyspace', undefined, CACHE],
   ['removes a keyspace', CACHE, undefined],
-  ['changes the quorum of some documents', undefined, { ...DEFAULT, prefix: 'doc:1', r: 3, sloppy: false }],
+  ['changes the quorum of some documents', undefined, { ...DEFAULT, prefix: 'doc:1', r: 3 }],
 ] as const) {
   test.serial(`every node finds all documents while a rolling restart ${change}`, async (t) => {
     t.deepEqual(new Set(await totalsDuring(before, after)), new Set([DOCUMENTS]));
@@ -79,6 +79,7 @@ for (const [change, before, after] of [
   ['raises N', SINGLE, DOCS],
   ['lowers N', DOCS, SINGLE],
   ['changes the N of some documents', CACHE, { ...SINGLE, prefix: 'doc:6' }],
+  ['turns off fallbacks', DOCS, { ...DOCS, sloppy: false }],
   ['lowers W and raises R', { ...DOCS, r: 1, w: 3 }, DOCS],
 ] as const) {
   test.serial(`a search is complete or fails while a rolling restart ${change}`, async (t) => {

@@ -1,6 +1,9 @@
+import { createHash } from 'node:crypto';
 import test from 'ava';
 import { KeyspaceAgreement } from '../../../../../cluster/placement/keyspaces/keyspace-agreement.js';
-import type { KeyspaceRow } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
+import { keyspaceText } from '../../../../../cluster/placement/keyspaces/keyspace-text.js';
+import { type KeyspaceRow, Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
+import { QuorumChanges } from '../../../../../cluster/placement/keyspaces/quorum-changes.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
 import type { Peer, ReplyHandler } from '../../../../../cluster/wire/peer.js';
 import { QUERY_KIND } from '../../../../../cluster/wire/queries.js';
@@ -28,8 +31,8 @@ class Comparison {
   readonly peer: Peer;
 
   constructor(here: readonly KeyspaceRow[], there: readonly KeyspaceRow[]) {
-    this.agreement = new KeyspaceAgreement(this.world.node().log, here);
-    this.there = new KeyspaceAgreement(this.world.node().log, there);
+    this.agreement = new KeyspaceAgreement(this.world.node().log, new QuorumChanges(new Keyspaces(here)));
+    this.there = new KeyspaceAgreement(this.world.node().log, new QuorumChanges(new Keyspaces(there)));
     const query = (handler: ReplyHandler, request: Buffer): void => {
       const fault = this.faults.shift();
       if (fault !== undefined) handler.failed(this.peer, fault);
@@ -45,7 +48,7 @@ class Comparison {
   }
 
   restartPeerWith(rows: readonly KeyspaceRow[]): void {
-    this.there = new KeyspaceAgreement(this.world.node().log, rows);
+    this.there = new KeyspaceAgreement(this.world.node().log, new QuorumChanges(new Keyspaces(rows)));
   }
 }
 
@@ -53,6 +56,25 @@ test('nodes with the same keyspaces agree, in any order', async (t) => {
   const comparison = new Comparison([DEFAULT, CART], [CART, DEFAULT]);
   t.is(await comparison.difference(), undefined);
   t.deepEqual(comparison.world.log, []);
+});
+
+test('a node that needs a fill reports its record, but not to an earlier release', (t) => {
+  const earlier = keyspaceText([{ ...DEFAULT, n: 1 }]);
+  const changes = new QuorumChanges(new Keyspaces([DEFAULT]), [earlier]);
+  const { respond } = new KeyspaceAgreement(new FakeWorld().node().log, changes);
+  const digest = createHash('sha256').update(changes.text).digest();
+  const replies: string[] = [];
+  for (const request of [digest, Buffer.concat([digest, Buffer.from(changes.text)])])
+    respond(ID, request, (reply) => replies.push(reply.toString('latin1')));
+  t.deepEqual(replies, ['\x01', `\x03\x39\0\0\0${changes.text}\x39\0\0\0${earlier}`]);
+});
+
+test('a node learns the keyspaces of a peer from its request', async (t) => {
+  const changes = new QuorumChanges(new Keyspaces([DEFAULT]));
+  const comparison = new Comparison([{ ...DEFAULT, n: 1 }], [DEFAULT]);
+  comparison.there = new KeyspaceAgreement(comparison.world.node().log, changes);
+  await comparison.difference();
+  t.deepEqual(changes.unfilled, [keyspaceText([{ ...DEFAULT, n: 1 }])]);
 });
 
 test('each field that differs is named', async (t) => {

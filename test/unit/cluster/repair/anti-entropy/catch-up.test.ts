@@ -1,6 +1,7 @@
 import test from 'ava';
 import { KeyspaceAgreement } from '../../../../../cluster/placement/keyspaces/keyspace-agreement.js';
 import { Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
+import { QuorumChanges } from '../../../../../cluster/placement/keyspaces/quorum-changes.js';
 import { Routes } from '../../../../../cluster/placement/routes.js';
 import { encodeHintCount } from '../../../../../cluster/quorum/eligibility/eligibility-message.js';
 import { ELIGIBLE_DELAY_MS } from '../../../../../cluster/quorum/eligibility/limits.js';
@@ -22,7 +23,12 @@ function open(): { readonly node: EligibilityNode; readonly differs: Set<number>
   const differs = new Set<number>();
   const compared: number[] = [];
   const keyspaces = new Keyspaces([{ ...ROW, w: W }]);
+  const changes = new QuorumChanges(keyspaces);
   new CatchUp({
+    changes,
+    compareKeyspaces: async () => true,
+    flush: async () => undefined,
+    log: node.world.log,
     selfId: node.membership.self.id,
     timers: node.world.timers,
     leaders: node.leaders,
@@ -32,7 +38,7 @@ function open(): { readonly node: EligibilityNode; readonly differs: Set<number>
         membership: node.membership,
         keyspaces,
         routes: new Routes(node.membership, node.others),
-        agreement: new KeyspaceAgreement(node.world.log, keyspaces.rows()),
+        agreement: new KeyspaceAgreement(node.world.log, changes),
         isFinalized: () => true,
         eventCount: () => 0,
         save: async () => undefined,

@@ -71,7 +71,7 @@ export class HandoffBench {
       throttle: this.throttle,
     };
     this.hints = new HintedHandoff(handoff, { bytesMax: 1_000_000, windowMs: 3_600_000, ...options });
-    this.sweep = new OrphanSweep(handoff, this.hints, GRACE_MS);
+    this.sweep = new OrphanSweep(handoff, this.hints, GRACE_MS, { isActive: false, version: 0 });
   }
 
   /** Opens the node with all peers down and loads its stored hints. */

@@ -86,7 +86,13 @@ export class RebalanceMachine {
       graceMs: GRACE_MS,
       beforeTakeover: () => Promise.resolve(),
     });
-    this.sweep = new OrphanSweep(node, this.hints, GRACE_MS, this.rebalancer.isCleaningUp);
+    this.sweep = new OrphanSweep(
+      node,
+      this.hints,
+      GRACE_MS,
+      { isActive: false, version: 0 },
+      this.rebalancer.isCleaningUp,
+    );
     this.rebalancer.onGone(() => {
       this.isGone = true;
     });
