@@ -22,7 +22,7 @@ interface CopiesDependencies {
   readonly derived: DerivedData;
   readonly membership: Membership;
   readonly keyspaces: Pick<Keyspaces, 'ns' | 'rows'>;
-  readonly catchUp: Pick<CatchUp, 'awaits' | 'lacksRejectedWrites'>;
+  readonly catchUp: Pick<CatchUp, 'awaits' | 'isFilling' | 'lacksRejectedWrites'>;
   readonly routes: Routes;
   readonly leaders: Pick<LeaderSelection, 'isNodeCaughtUp' | 'termOf' | 'via'>;
   readonly hints: Pick<HintedHandoff, 'hintCountFor'>;
@@ -51,7 +51,8 @@ export class Copies {
 
   /** The partitions of which this node has a complete copy, for keyspaces with N = `n`, and all derived data. */
   own(n: number): Partition[] {
-    const { derived, membership, routes, strict } = this.deps;
+    const { catchUp, derived, membership, routes, strict } = this.deps;
+    if (catchUp.isFilling) return [];
     const self = { id: membership.self.id, peer: undefined };
     const counts = (group: ReplicationGroup): boolean =>
       this.#isComplete(self, group) && strict.voterState(group) !== 'pending' && !derived.awaits(group.partition);

@@ -1,4 +1,4 @@
-/** Changes a keyspace's N with a rolling restart. */
+/** Changes a keyspace's N with a rolling restart, and with a restart of all nodes. */
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
@@ -6,6 +6,7 @@ import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { TestCluster } from './processes.js';
 
 const KEYS = Array.from({ length: 600 }, (_, index) => `cart:${index}`);
+const DOCUMENTS = 200;
 const REPLICATED_MS = 240_000;
 const ARGS = ['--enable-debug-command', 'local', '--exchange-period-ms', '1000', '--transfer-settle-ms', '3000'];
 const ONE_REPLICA = ['--keyspace', 'cart: n=1 r=1 w=1'];
@@ -39,9 +40,41 @@ test.serial('raising N from 1 to 3 in a rolling restart replicates every key to 
     const missing = (await replicaCounts(cluster)).filter((count) => count < 3).length;
     return missing === 0 || `${missing} keys have fewer`;
   });
-  // The cluster now tolerates the loss of any one node.
+  await waitUntil('a node can stop', REPLICATED_MS, async () => {
+    const reply = await sendCommand(cluster.node(2).port, 'DYNAMO', 'CANSTOP').catch(String);
+    return reply === 'OK' || String(reply);
+  });
   await cluster.node(2).kill();
   for (const index of [0, 1]) t.deepEqual(await readAll(cluster.node(index).port), KEYS.map(valueFor));
+});
+
+test.serial('after N is raised while all nodes are stopped, every reply is complete or an error', async (t) => {
+  t.timeout(900_000);
+  const cluster = await TestCluster.start({ args: [...ARGS, ...ONE_REPLICA] });
+  t.teardown(() => cluster.close());
+  const { port } = cluster.node(0);
+  await sendCommand(port, 'FT.CREATE', 'idx', 'PREFIX', '1', 'cart:doc', 'SCHEMA', 'state', 'TAG');
+  await writeAll(port);
+  for (let at = 0; at < DOCUMENTS; at++) await sendCommand(port, 'HSET', `cart:doc${at}`, 'state', 'new');
+
+  await cluster.restartAll(THREE_REPLICAS);
+  const misses = new Set<string>();
+  const isAnswered = async (expected: number, through: number, ...words: string[]): Promise<boolean> => {
+    const reply = await sendCommand(through, ...words).catch(() => undefined);
+    if (!Array.isArray(reply)) return false;
+    const found = words[0] === 'FT.SEARCH' ? reply[0] : reply.filter((item) => item !== null).length;
+    if (found !== expected) misses.add(`${words[0]} finds ${found} of ${expected}`);
+    return true;
+  };
+  await waitUntil('all nodes answer every command', REPLICATED_MS, async () => {
+    const answered = cluster.ports.flatMap((through) => [
+      isAnswered(DOCUMENTS, through, 'FT.SEARCH', 'idx', '@state:{new}', 'LIMIT', '0', '0'),
+      isAnswered(KEYS.length + DOCUMENTS, through, 'KEYS', 'cart:*'),
+      isAnswered(KEYS.length, through, 'MGET', ...KEYS),
+    ]);
+    return !(await Promise.all(answered)).includes(false) || 'some are refused';
+  });
+  t.deepEqual([...misses], []);
 });
 
 function valueFor(key: string): string {

@@ -130,6 +130,15 @@ export class TestCluster {
     await this.revive(index);
   }
 
+  /** Stops all nodes, and starts them with extra arguments. Does not wait for them. */
+  async restartAll(args: readonly string[]): Promise<void> {
+    await Promise.all(this.nodes.map((node) => node.stop(STOP_MS, () => undefined)));
+    for (const [index, node] of this.nodes.entries()) {
+      this.#nodes[index] = withArgs(node, args);
+      void this.node(index).launch();
+    }
+  }
+
   /**
    * Starts this build on the data directory of a node that was killed or stopped, and waits until all nodes are
    * connected.

@@ -338,6 +338,20 @@ test.serial('a node that restarts with a full disk becomes ready, although it le
   t.is(await scenario.run(full, 'get', key), key);
 });
 
+test.serial('once the signals let a node stop after N was raised, the others answer for its keys', async (t) => {
+  const scenario = await begin([LOGGED, { ...LOGGED, prefix: 'a', n: 1, r: 1, w: 1 }], 3);
+  const [key, owner, other] = scenario.key('a');
+  for (const machine of scenario.machines) machine.crash('process');
+  for (const machine of scenario.machines) {
+    machine.options = { ...machine.options, keyspaces: [LOGGED] };
+    machine.start();
+  }
+  await until(scenario, () => verdictAt(scenario, owner) === 'OK');
+  owner.crash('process');
+  await scenario.advance(DETECTED_MS);
+  t.is(await scenario.run(other, 'incrby', key, '1'), '1');
+});
+
 const FIVE = { ...LOGGED, n: 5, r: 3, w: 3 };
 const TWO = { ...LOGGED, n: 2, r: 1, w: 1 };
 for (const [change, before, after] of [
