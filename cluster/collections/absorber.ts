@@ -44,9 +44,16 @@ interface Locked {
   readonly actor: Buffer;
 }
 
+/** The versions that a collection's rows have absorbed. */
+interface Absorbed {
+  readonly signature: string;
+  /** No header records a small version. The next one may have removed its entries, without looking concurrent. */
+  readonly hasSmall: boolean;
+}
+
 export class Absorber {
-  /** The signature of the versions that each collection's rows have absorbed, by address name. */
-  readonly #absorbed = new Map<string, string>();
+  /** By address name. */
+  readonly #absorbed = new Map<string, Absorbed>();
 
   constructor(
     private readonly quorum: QuorumDependencies,
@@ -59,6 +66,12 @@ export class Absorber {
     const held = this.#stateOf(address, object);
     const merged = largeIn(held);
     return merged === undefined ? awaitingIn(held) === undefined : this.#isKnown(address, new BaseVersions(merged));
+  }
+
+  /** Whether the rows have a small version that was replaced since. The header's base must then not be dropped yet. */
+  isOutdated(address: Address): boolean {
+    const object = this.#absorbed.get(address.name)?.hasSmall === true && this.quorum.replica.peek(address);
+    return object ? !this.isAbsorbed(address, object) : false;
   }
 
   /** Resolves to the key's object, which changes only if late rows need a header. Never rejects. */
@@ -119,8 +132,19 @@ export class Absorber {
   }
 
   #isKnown(address: Address, versions: BaseVersions): boolean {
-    const isNeeded = versions.areConcurrent || this.#mayLackRows(address, versions);
-    return !isNeeded || this.#absorbed.get(address.name) === versions.signature;
+    const isNeeded = this.#mayRemove(address, versions) || this.#mayLackRows(address, versions);
+    return !isNeeded || this.#absorbed.get(address.name)?.signature === this.#signatureOf(address, versions);
+  }
+
+  /** Whether the rows may have entries that the versions have removed. */
+  #mayRemove(address: Address, { areConcurrent, at }: BaseVersions): boolean {
+    return areConcurrent || (at > 0 && this.#absorbed.get(address.name)?.hasSmall === true);
+  }
+
+  /** Another leader's rows may have absorbed an older small version, with entries that the current one has removed. */
+  #signatureOf(address: Address, { hasSmall, signature }: BaseVersions): string {
+    const rows = hasSmall ? this.quorum.replica.elements.knownSummary(address) : undefined;
+    return rows === undefined ? signature : `${signature} ${rows.count} ${rows.sum}`;
   }
 
   async #absorbVersions(key: Locked, held: KeyState, merged: MergedCollection): Promise<Failure | undefined> {
@@ -139,11 +163,13 @@ export class Absorber {
       summary: undefined,
     });
     if ('code' in summary) return summary;
+    const signature = this.#signatureOf(address, versions);
     const source = large.localRows(address);
     const growth = new Growth(quorum, source, source);
     const mayLackRows = this.#mayLackRows(address, versions);
     const base = versions.elements(mayLackRows, held.flushedUpTo);
-    const elements = versions.areConcurrent ? await withRemovedEntries(source, merged.type, base) : base.elements;
+    const mayRemove = this.#mayRemove(address, versions);
+    const elements = mayRemove ? await withRemovedEntries(source, merged.type, base) : base.elements;
     if ('code' in elements) return elements;
     const header = merged.header();
     // An element of a base has a row. If that row is missing, its tombstone has been reaped.
@@ -160,7 +186,7 @@ export class Absorber {
     const failure = 'code' in rows ? rows : await growth.putRows(rows);
     if (failure !== undefined) return failure;
     if (this.#absorbed.size >= SYNCED_MAX) this.#absorbed.clear();
-    this.#absorbed.set(address.name, versions.signature);
+    this.#absorbed.set(address.name, { signature, hasSmall: versions.hasSmall });
     return undefined;
   }
 

@@ -149,6 +149,11 @@ export class KeyReader {
     return keys;
   }
 
+  /** See `Absorber.isOutdated`. Any job on the key ends that state. */
+  hasOutdatedRows(address: Address): boolean {
+    return this.#absorber.isOutdated(address);
+  }
+
   /** See `Absorber.consolidate`. The key must be locked. */
   async consolidate(address: Address): Promise<boolean> {
     const failure = await loadRows(this.quorum.replica, [address]);

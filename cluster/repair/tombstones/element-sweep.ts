@@ -278,7 +278,9 @@ export class ElementSweep extends BackgroundLoop {
   async #visit(owner: Address): Promise<void> {
     const { replica } = this.node;
     const { elements } = replica;
-    replica.shrink(owner, (header) => withoutSettledBase(header, this.#settledUpTo(owner)));
+    const needsBase = (): boolean => this.locks.reader.hasOutdatedRows(owner) && this.#isLeader(owner);
+    if (needsBase()) await this.#deleteIfEmpty(owner);
+    if (!needsBase()) replica.shrink(owner, (header) => withoutSettledBase(header, this.#settledUpTo(owner)));
     if (!(await this.#isCleanLocally(owner))) {
       if (this.#isLeader(owner)) await this.#sweep(owner);
       await this.#recount(owner);

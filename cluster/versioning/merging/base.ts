@@ -99,10 +99,15 @@ export class BaseVersions {
     return Math.max(0, ...this.#bases.map(({ at }) => at), ...this.#small.map(({ sibling }) => sibling.dot.counter));
   }
 
+  /** The next write replaces the small versions. */
+  get hasSmall(): boolean {
+    return this.#small.length > 0;
+  }
+
   /** Whether the rows may differ from the merged versions, even if all of them have arrived. */
   get areConcurrent(): boolean {
     const lacksBase = this.merged.headers.some(({ history }) => history.base === undefined);
-    return this.#small.length > 0 || this.#bases.length > (lacksBase ? 0 : 1);
+    return this.hasSmall || this.#bases.length > (lacksBase ? 0 : 1);
   }
 
   /** Equal for objects with the same versions. */

@@ -32,7 +32,48 @@ import { clusterSides, deliver, rowsByKey } from './sides.js';
 const LARGE = { ...SINGLE, ...LOGGED, smallElementsMax: 2 };
 const FREED_MS = 150_000;
 
+/** Delivers the rows of the key across a cut. */
+async function pass(from: Scenario, to: Scenario): Promise<void> {
+  const rows = await rowsByKey({ scenario: from, machines: from.machines });
+  deliver({ scenario: to, machines: to.machines }, rows.get('key') ?? []);
+  await to.advance(10);
+}
+
+/** Site a has removed a field and received a large hash. Site b has received the field, but not opened the key since. */
+async function removedDuringConversion(): Promise<Scenario[]> {
+  const [area, a, b] = await linkedSites([LARGE, LARGE]);
+  area.cut(a, b, FOREVER_MS);
+  await send(a, 'hset key removed 1 kept 1');
+  await send(b, 'hset key x 1 y 1 z 1');
+  await pass(a, b);
+  await send(a, 'hdel key removed');
+  await pass(b, a);
+  return [a, b];
+}
+
 testHistories({
+  'a small version removes a field from the rows that another site has merged from an older one': {
+    async run() {
+      const [a, b] = await removedDuringConversion();
+      await expectAt([a], 'hlen key', ':4');
+      await expectAt([b], 'hlen key', ':5');
+      await pass(b, a);
+      await expectAt([a], 'hlen key', ':4');
+    },
+  },
+
+  'a header removes such a field too, although no client opens the key before it is settled': {
+    async run() {
+      const [a, b] = await removedDuringConversion();
+      await send(a, 'hset key kept 2');
+      await expectAt([b], 'hlen key', ':5');
+      a.heal();
+      await caughtUp(a, b);
+      await a.advance(FREED_MS);
+      await expectAt([a, b], 'hlen key', ':4');
+    },
+  },
+
   'a large list does not count the rows of a concurrent set that has expired': {
     async run() {
       const [area, a, b] = await linkedSites([LARGE, LARGE]);
