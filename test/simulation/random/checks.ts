@@ -161,7 +161,7 @@ function seenIn(get: Request, ledger: Ledger): ReadonlySet<DotName> {
  * is too large for a leader's reply.
  */
 function writtenAs(put: Request, { requests }: History, ledger: Ledger): Request {
-  const dot = put.object?.siblings[0]?.dot;
+  const returned = put.object?.siblings.map(({ dot }) => dotName(dot));
   if (put.kind !== 'put' || ledger.dotsOf(put.id).length > 0) return put;
   const isQueuedAfter = ({ kind, key, session, startedAt }: Request): boolean =>
     kind === 'put' &&
@@ -170,7 +170,7 @@ function writtenAs(put: Request, { requests }: History, ledger: Ledger): Request
     startedAt > put.startedAt &&
     startedAt < (put.endedAt ?? 0);
   const isWritten = (other: Request): boolean =>
-    isQueuedAfter(other) && ledger.dotsOf(other.id).some((name) => dot === undefined || name === dotName(dot));
+    isQueuedAfter(other) && ledger.dotsOf(other.id).some((name) => returned?.includes(name) ?? true);
   return requests.find(isWritten) ?? put;
 }
 

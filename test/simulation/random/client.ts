@@ -8,7 +8,7 @@ import type { Session } from '../../../cluster/routing/session.js';
 import type { Update } from '../../../cluster/updates/update.js';
 import { decodeObject, type ObjectBytes } from '../../../cluster/versioning/codec.js';
 import { objectLength } from '../../../cluster/versioning/encoded.js';
-import type { VersionVector } from '../../../cluster/versioning/object.js';
+import type { Sibling, VersionVector } from '../../../cluster/versioning/object.js';
 import type { Cluster } from '../world/cluster.js';
 import type { Machine } from '../world/machine.js';
 import { EPOCH_MS } from '../world/machine.js';
@@ -173,6 +173,8 @@ export class Client {
       undefined,
       (_state, failure, applied, _previous, object) => {
         this.#end(request, failure, applied, object);
+        if (failure === undefined && applied && object === undefined && kind !== 'set')
+          request.dot = this.#deps.ledger.dotDuring(request.id, key, (sibling) => isResultOf(change, sibling));
       },
     );
   }
@@ -282,4 +284,9 @@ export class Client {
 function clockOf(context: SeenVersion | 'all' | 'none'): VersionVector | undefined {
   if (context === 'all') return undefined;
   return context === 'none' ? new Map() : context.clock;
+}
+
+/** An expiry in the past is a deletion. */
+function isResultOf(change: Update, { tombstone, expiryMs }: Sibling): boolean {
+  return tombstone || (change.kind === 'expire' && expiryMs === change.expiryMs);
 }

@@ -83,7 +83,8 @@ export class Ledger {
   readonly #minted = new Map<string, Map<DotName, Minted>>();
   readonly #intents = new Map<number, Intent>();
   readonly #dotsOf = new Map<number, DotName[]>();
-  /** The write sequence number at the time each request was answered. */
+  /** The write sequence number at the time each request was sent, and at the time it was answered. */
+  readonly #sentAt = new Map<number, number>();
   readonly #answeredAt = new Map<number, number>();
   /** For each key, the ids of requests that may write a tombstone. */
   readonly #deletes = new Map<string, number[]>();
@@ -93,8 +94,6 @@ export class Ledger {
    * written.
    */
   readonly #sent = new Map<string, () => void>();
-  /** The `rowName` of every written object. */
-  readonly #records = new Set<string>();
   #order = 0;
   /** For each key, the reaped writes and everything they superseded. */
   readonly #reaped = new Map<string, Set<DotName>>();
@@ -113,6 +112,7 @@ export class Ledger {
   /** Records a write before the client sends it. */
   intend(intent: Intent): void {
     this.#intents.set(intent.id, intent);
+    this.#sentAt.set(intent.id, this.#order);
     if (intent.kind !== 'delete' && intent.kind !== 'expire') return;
     this.#deletes.set(intent.key, [...(this.#deletes.get(intent.key) ?? []), intent.id]);
   }
@@ -129,7 +129,7 @@ export class Ledger {
   watch(host: string, node: ClusterNode, owns: (key: string) => boolean, graceMs: number, nowMs: () => number): void {
     const { clock, replica } = node;
     BUILT_ON.set(replica, this.#builtOn);
-    /** The keys of the put in progress that repeat a leader's row. They need no new dot. */
+    /** The keys of the put in progress that repeat a leader's row, which may be a merge. They need no new dot. */
     let repeated: readonly string[] = [];
     watchBatches(replica, {
       sent: ({ address, object }) => {
@@ -146,9 +146,9 @@ export class Ledger {
       putting: (rows) => {
         repeated = rows.flatMap(({ address, final }) => {
           if (!final) return [];
-          const name = rowName(address, final);
-          this.#sent.get(name)?.();
-          return this.#records.has(name) ? nameOfRow(address) : [];
+          this.#sent.get(rowName(address, final))?.();
+          const key = nameOfRow(address);
+          return decodeObject(final).siblings.every((each) => this.inventionIn(key, each) === undefined) ? key : [];
         });
       },
     });
@@ -201,6 +201,15 @@ export class Ledger {
   /** Returns the dots minted for a client request. */
   dotsOf(intentId: number): readonly DotName[] {
     return this.#dotsOf.get(intentId) ?? [];
+  }
+
+  /**
+   * Finds the dot of an answered deletion or expiry whose object was too large for the reply: the first write of the
+   * request's time that `matches`. Concurrent requests with the same effect cannot be told apart.
+   */
+  dotDuring(id: number, key: string, matches: (sibling: Sibling) => boolean): DotName | undefined {
+    const sentAt = this.#sentAt.get(id) ?? this.#order;
+    return this.mintedOf(key).find(({ order, sibling }) => order >= sentAt && matches(sibling))?.name;
   }
 
   /** Returns the dots minted for a key at or after `ms`. */
@@ -278,7 +287,6 @@ export class Ledger {
 
   #mint(host: string, atMs: number, key: string, held: ObjectBytes | undefined, record: ObjectBytes): void {
     let before = held;
-    this.#records.add(rowName(key, record));
     const after = decodeObject(record);
     let minted = this.#minted.get(key);
     if (minted === undefined) {
