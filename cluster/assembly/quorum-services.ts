@@ -20,7 +20,7 @@ import { LeaseGrants } from '../quorum/leases/lease-grants.js';
 import { ReadLeases } from '../quorum/leases/read-leases.js';
 import { SiteView } from '../quorum/site-view.js';
 import { TypeGate } from '../quorum/type-gate.js';
-import { canAcknowledge, weakestRule } from '../quorum/write-rule.js';
+import { canAcknowledge, ruleOf, weakestRule } from '../quorum/write-rule.js';
 import { WritesInFlight } from '../quorum/writes-in-flight.js';
 import { HASH_BYTES } from '../repair/anti-entropy/merkle-tree.js';
 import type { HandoffNode } from '../repair/handoff/handoff-node.js';
@@ -59,7 +59,7 @@ export class QuorumServices {
     const { options, store, peers, replica, counters } = base;
     const isMember = (actor: ActorId): boolean => isActorOfMember(actor, identity, peers);
     const routes = new Routes(membership, peers, patterns.partitioner);
-    const { w, writeZones } = weakestRule(keyspaces.rows());
+    const { w, writeZones } = weakestRule(keyspaces.rows().map(ruleOf));
     this.leaders = new LeaderSelection(
       {
         world,

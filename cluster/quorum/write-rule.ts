@@ -33,6 +33,11 @@ export function canAcknowledge(
   return writeMachines === 1 || new Set(nodes.map(({ id, machine }) => machine ?? id)).size >= writeMachines;
 }
 
+/** A rule that every write to the keyspace meets. A strict write needs only a majority, whatever W is. */
+export function ruleOf(row: WriteRule & { readonly n: number; readonly strict?: boolean }): WriteRule {
+  return row.strict === true ? { ...row, w: Math.min(row.w, (row.n >> 1) + 1) } : row;
+}
+
 /** A rule that every write under one of `rules` meets. No nodes meet it if there are no `rules`. */
 export function weakestRule(rules: readonly WriteRule[]): Required<WriteRule> {
   return {
