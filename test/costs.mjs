@@ -180,6 +180,7 @@ export const SHORT_FORMS = {
     'elements can be removed when all disks are nearly full, *',
   ],
   'simulation/strict/strict': ['strict keys behave as on one server, under all faults'],
+  'simulation/strict/strict-keyspace-changes': ['a prepared write is read after N is lowered'],
   'simulation/strict/strict-transition': ['keys become strict * if a node restarts during the transition'],
   'unit/cluster/collections/long-commands': [],
   'unit/cluster/collections/packed/packed-elements': [

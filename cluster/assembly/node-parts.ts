@@ -41,7 +41,8 @@ export function assembleNode(startup: StartupState, sampled: SampledStore, optio
     strict: () => core.strict,
     leaderWork: () => core.leading,
   });
-  const { antiEntropy, catchUp } = assembleComparison(base, services, shared.keyspaceAgreement);
+  const hasFormerWrites = (): boolean => core.strict.hasFormerWrites;
+  const { antiEntropy, catchUp } = assembleComparison(base, services, shared.keyspaceAgreement, hasFormerWrites);
   const core = assembleRequestPath(base, shared, services, antiEntropy);
   const fieldDeadlines = trackReads(base, core, tracking);
   const backfill = new Backfill(core.routing, services.throttle, base.world.latencies.recorder('coordinator copy'));

@@ -13,6 +13,7 @@ export function assembleComparison(
   base: NodeBase,
   { handoff, leaders, quorum }: QuorumServices,
   agreement: KeyspaceAgreement,
+  hasFormerWrites: () => boolean,
 ): { antiEntropy: AntiEntropy; catchUp: CatchUp } {
   const { forest, gossip, keyspaces, membership, options, peers, replica, store, stored, upgrade, world } = base;
   const isCatchUpWith = (peer: NodeId): boolean => [membership.self.id, peer].some((id) => leaders.isCatchingUp(id));
@@ -37,6 +38,7 @@ export function assembleComparison(
     ),
     changes: base.quorumChanges,
     compareKeyspaces: (peer) => agreement.compare(peer),
+    hasFormerWrites,
     flush: () => replica.flush(),
     gossip: async ({ id }) => (await gossip?.compareWith(id)) === undefined,
     // While a new N is rolled out, its keys catch up through hints alone, because some peers have no trees for it.

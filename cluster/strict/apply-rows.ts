@@ -3,7 +3,16 @@
 import { addTo } from '../bytes/add-to.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { NodeId } from '../ring/ring.js';
-import { Agreements, type EpochConfig, idsOf, type StrictGroup } from './epoch-config.js';
+import {
+  Agreements,
+  type EpochConfig,
+  idsOf,
+  isMajority,
+  type PreparedWrite,
+  partitionIn,
+  type StrictGroup,
+  type Voters,
+} from './epoch-config.js';
 import type { ByGroup, RowsToApply } from './queries.js';
 import { groupOf, placementOf, type StrictNode, writeTargetsOf } from './strict-node.js';
 
@@ -49,4 +58,44 @@ export async function applyRows(
     () => synced.haveMajorities(written),
   );
   return synced.haveMajorities(written);
+}
+
+/** Like `applyRows`, for a write from an earlier epoch. Some of its keys may have had another N then. */
+export async function applyInherited(
+  node: StrictNode,
+  configs: ByGroup<EpochConfig>,
+  { id, rows }: PreparedWrite,
+): Promise<boolean> {
+  const hasConfig = ({ address }: FinalRow): boolean => configs.has(groupOf(node, address));
+  const regrouped = rows.filter((row) => !hasConfig(row));
+  if (regrouped.length > 0 && !(await applyRegrouped(node, configs, regrouped))) return false;
+  return applyRows(node, configs, { prepare: id, transaction: 0, rows: rows.filter(hasConfig) });
+}
+
+/**
+ * The rows need a majority of their former voters, which other nodes may still read, and all their present replicas,
+ * which may have no voters yet.
+ */
+async function applyRegrouped(
+  node: StrictNode,
+  configs: ByGroup<EpochConfig>,
+  rows: readonly FinalRow[],
+): Promise<boolean> {
+  const byGroup = Map.groupBy(rows, ({ address }) => groupOf(node, address));
+  const formerVotersOf = (group: StrictGroup): Voters =>
+    [...configs].flatMap(([former, { voters }]) => (partitionIn(former) === partitionIn(group) ? voters : []));
+  const byNode = new Map<NodeId, FinalRow[]>();
+  for (const [group, subset] of byGroup) {
+    for (const id of new Set([...idsOf(formerVotersOf(group)), ...writeTargetsOf(node, group)]))
+      for (const row of subset) addTo(byNode, id, row);
+  }
+  const synced = new Map<NodeId, number>();
+  await node.rpc.gather(
+    node.queries.apply,
+    Array.from(byNode, ([id, subset]) => [id, { prepare: '', transaction: 0, rows: subset }]),
+    (reply) => reply && synced.set(reply.from.id, reply.from.dirId),
+  );
+  const isStored = (group: StrictGroup): boolean =>
+    isMajority(formerVotersOf(group), synced) && writeTargetsOf(node, group).every((id) => synced.has(id));
+  return byGroup.keys().every(isStored);
 }

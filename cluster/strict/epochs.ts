@@ -6,7 +6,7 @@ import type { NodeId } from '../ring/ring.js';
 import { incarnationOf } from '../versioning/actor.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { newestDot, siblingCount } from '../versioning/encoded.js';
-import { applyRows } from './apply-rows.js';
+import { applyInherited } from './apply-rows.js';
 import { type Bootstrap, beginEpoch, type Epoch, type EpochRequest } from './begin-epoch.js';
 import { counterIn, type PreparedWrite, type PrepareId, type StrictGroup, type Voters } from './epoch-config.js';
 import { COMMITTED_KEPT_US, POLL_MS } from './limits.js';
@@ -137,16 +137,13 @@ export class Epochs {
   /** Resolves a prepared write on behalf of its coordinator, retrying without a time limit. */
   async #resolveInDoubt(prepare: PreparedWrite): Promise<void> {
     const { node } = this;
-    const { id, rows } = prepare;
+    const { id } = prepare;
     if (this.#resolving.has(id)) return;
     this.#resolving.add(id);
     while ([...prepare.epochs.keys()].some((group) => this.#own.get(group)?.open.has(id))) {
       const { outcome, outcomes } = await queryOutcome(node, prepare);
       const config = new Map(Array.from(outcomes, ([group, report]) => [group, report.config]));
-      const isOver =
-        outcome === OUTCOME.open
-          ? await applyRows(node, config, { prepare: id, transaction: 0, rows })
-          : outcome !== undefined;
+      const isOver = outcome === OUTCOME.open ? await applyInherited(node, config, prepare) : outcome !== undefined;
       if (isOver) this.#close(prepare, outcome === OUTCOME.open || outcome === OUTCOME.committed);
       else if (!(await node.pause.sleep(POLL_MS))) break;
     }

@@ -49,9 +49,11 @@ export function writeTargetsOf(node: QuorumDependencies, group: StrictGroup): No
   return targets.slice(0, written).map(({ id }) => id);
 }
 
-/** Returns the group's leader in this node's view. A wrong result causes delay but does not affect safety. */
+/**
+ * Returns the group's leader in this node's view. A wrong result causes delay but does not affect safety. A group whose
+ * N is no longer configured has one too, which resolves its prepared writes.
+ */
 export function leaderOfGroup(node: QuorumDependencies, group: StrictGroup): NodeId | undefined {
-  if (!node.keyspaces.ns.includes(nIn(group))) return undefined;
   const placement = placementOf(node, group);
   return (node.leaders.leaderOf(placement) ?? firstReachable(placement.targets, placement.n))?.id;
 }

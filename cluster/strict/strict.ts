@@ -30,7 +30,7 @@ import { VoterCatchUp } from './voter-catch-up.js';
 import { type VoterState, voterStateOf } from './voter-state.js';
 import { Voting } from './voting.js';
 
-export interface StrictParts extends Omit<TransitionParts, 'bootstrap' | 'isVoter' | 'onComplete'> {
+export interface StrictParts extends Omit<TransitionParts, 'bootstrap' | 'isVoter' | 'onComplete' | 'prepares'> {
   readonly node: Omit<StrictNode, 'rpc' | 'disk' | 'dirIds' | 'pause' | 'queries' | 'strict'>;
   readonly store: Store;
 }
@@ -80,6 +80,7 @@ export class Strict implements StrictKeys, BackgroundTask {
       ...parts,
       bootstrap: (n) => this.#bootstrap(n),
       isVoter: (n) => this.#isVoter(n),
+      prepares: () => Array.from(this.#voting.prepares(), ({ prepare }) => prepare),
       onComplete: () => this.#resolveSiblings(),
     };
     this.#transition = new Transition(node, transitionParts, rows);
@@ -136,6 +137,11 @@ export class Strict implements StrictKeys, BackgroundTask {
   /** The keys whose local replica may lack a committed write, because a prepared one has not been applied. */
   unappliedKeys(): KeyCursor[] {
     return this.#voting.unappliedKeys();
+  }
+
+  /** See `Transition.hasFormerWrites`. */
+  get hasFormerWrites(): boolean {
+    return this.#transition.hasFormerWrites;
   }
 
   blocker(address: Address): Failure | undefined {

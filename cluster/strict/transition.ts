@@ -13,6 +13,7 @@ import type { NodeId } from '../ring/ring.js';
 import type { Peer } from '../wire/peer.js';
 import type { Bootstrap } from './begin-epoch.js';
 import type { StrictRows } from './disk.js';
+import type { PreparedWrite } from './epoch-config.js';
 import { POLL_MS, TRANSITION_POLL_MS } from './limits.js';
 import type { TransitionStatus } from './queries.js';
 import {
@@ -43,12 +44,16 @@ export interface TransitionParts {
   readonly bootstrap: (n: number) => Promise<void>;
   /** Whether this node is a voter of every group with this N that it is a primary of. */
   readonly isVoter: (n: number) => boolean;
+  /** The prepared writes that this node stores as a voter. */
+  readonly prepares: () => PreparedWrite[];
   /** Called when keys have become strict. */
   readonly onComplete: () => Promise<void>;
 }
 
 const STEPS = ['ending writes under way', 'delivering hints', 'comparing replicas'] as const;
 const CONFIGURED = 'configured';
+/** The blocker of a node with `hasFormerWrites`. Other nodes compare this text. */
+const RESOLVING = 'resolving prepared writes';
 
 export class Transition implements Bootstrap {
   /** HOT PATH. Whether any key is strict. */
@@ -62,6 +67,9 @@ export class Transition implements Bootstrap {
   /** The previous and current local configuration, until the change is published in the rules. */
   #unpublished: { readonly before: Prefixes; readonly now: Prefixes } | undefined;
   #own: Omit<TransitionStatus, 'configured'> = { rules: 0, steps: 0, blocker: '' };
+  readonly #configured: Prefixes;
+  /** The prepared writes from before this start. */
+  readonly #reloaded: WeakSet<PreparedWrite>;
 
   /** Throws `MalformedFields`. */
   constructor(
@@ -72,8 +80,14 @@ export class Transition implements Bootstrap {
     const row = rows.get(CONFIGURED);
     const [before, now] = [row === undefined ? NO_PREFIXES : decode(PREFIXES, row), prefixesOf(node.keyspaces.rows())];
     this.#unpublished = areSame(before, now) ? undefined : { before, now };
+    this.#configured = now;
+    this.#reloaded = new WeakSet(parts.prepares());
     parts.replicatedConfig.onUpdate(() => this.#read());
-    node.rpc.on(node.queries.turning, () => ({ ...this.#own, configured: now }));
+    node.rpc.on(node.queries.turning, () => ({
+      ...this.#own,
+      ...(this.hasFormerWrites && { blocker: RESOLVING }),
+      configured: now,
+    }));
     this.#read();
   }
 
@@ -88,6 +102,23 @@ export class Transition implements Bootstrap {
   /** The strict prefixes, including locally configured ones that are not published yet. */
   get prefixes(): Prefixes {
     return withChanges(this.#rules.wanted, NO_PREFIXES, this.#unpublished?.now ?? NO_PREFIXES);
+  }
+
+  /**
+   * Whether this node has a prepared write that reads would miss after the pending change, because its key gets another
+   * N or stops being strict.
+   */
+  get hasFormerWrites(): boolean {
+    const { before, wanted } = this.#rules;
+    const inForce = this.isAgreed ? [wanted] : [wanted, ...before];
+    const hadOtherN = (key: string): boolean =>
+      inForce.some((prefixes) => ![0, this.node.keyspaces.of(key).n].includes(nOfKey(prefixes, key)));
+    // Writes go on until the keys stop being strict, but only those from before the start lack a coordinator.
+    const isEnding = (key: string): boolean => nOfKey(wanted, key) > 0 && nOfKey(this.#configured, key) === 0;
+    return this.parts.prepares().some((prepare) => {
+      const keys = prepare.rows.map(({ address }) => ownerKey(address));
+      return keys.some(hadOtherN) || (this.#reloaded.has(prepare) && keys.some(isEnding));
+    });
   }
 
   /** HOT PATH. Whether the key is strict or becoming strict, and so must not be served with eventual consistency. */
@@ -159,6 +190,8 @@ export class Transition implements Bootstrap {
     // Removing a prefix also needs every node, to confirm that none still configures it.
     const removesPrefix = [...(before ?? [])].some(([prefix, n]) => n > 0 && !now?.get(prefix));
     if (before && now && (removesPrefix ? absent === undefined : isKnown)) {
+      const [resolving] = [...all].find(([, status]) => status?.blocker === RESOLVING) ?? [];
+      if (removesPrefix && resolving !== undefined) return `${this.#nameOf(resolving)} is ${RESOLVING}`;
       return this.#publishConfigured(
         before,
         now,
@@ -214,6 +247,7 @@ export class Transition implements Bootstrap {
   async #compare(): Promise<string> {
     const { disk, peers, replica } = this.node;
     if (![...this.#rules.bootstrapped.keys()].every(this.parts.isVoter)) return 'finding voters';
+    if (this.hasFormerWrites) return RESOLVING;
     for (const peer of [...peers.values()]) if (!(await this.parts.compare(peer))) return STEPS[2];
     if ((await replica.writeDirty()) !== undefined || !(await disk.sync())) return 'where the store fails';
     return '';

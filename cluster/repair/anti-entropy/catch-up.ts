@@ -35,6 +35,8 @@ interface CatchUpDependencies {
   readonly changes: QuorumChanges;
   /** Updates `changes` from the peer. Resolves to whether it has responded. */
   readonly compareKeyspaces: (peer: Peer) => Promise<boolean>;
+  /** Whether this node has a strict write under another N that may be acknowledged, but in no replica yet. */
+  readonly hasFormerWrites: () => boolean;
   /** Makes the replica's rows durable. Rejects with `StoreError`. */
   readonly flush: () => Promise<void>;
   /** Resolves to whether this node has compared its membership and ownership with a peer's. */
@@ -174,10 +176,10 @@ export class CatchUp implements BackgroundTask {
 
   /** Returns whether every row that a peer had of this node's partitions is now durable here. */
   async #fetchAll(peers: readonly Peer[]): Promise<boolean> {
-    const { coverage, flush, selfId } = this.deps;
+    const { coverage, flush, hasFormerWrites, selfId } = this.deps;
     // Receivers are not compared, and a retiring holder's rows may become orphans at any time.
     const before = coverage.stablePlacements();
-    if (before === undefined) return false;
+    if (before === undefined || hasFormerWrites()) return false;
     // Hints and orphans come first, so that the comparisons pass them on to the other primaries.
     if ((await Promise.all(peers.map((holder) => mayHoldHints(holder, selfId)))).includes(true)) return false;
     for (const peer of peers) if (this.#isStopped || !(await this.#syncWith(peer))) return false;

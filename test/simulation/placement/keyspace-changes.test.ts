@@ -33,6 +33,8 @@ const isRefusal = (reply: string): boolean => isFailure(reply) || reply.startsWi
 class Client {
   readonly wrong: string[] = [];
   refusals = 0;
+  /** A strict write that is still only prepared, which `KEYS` may miss. A search fails until it is applied. */
+  unapplied: string | undefined;
   /** By key: a counter's value, or the size of a set or hash. Undefined once a write's outcome is unknown. */
   readonly #sizes = new Map<string, number | undefined>();
 
@@ -47,11 +49,13 @@ class Client {
     for (let at = 0; at < 3 * ELEMENTS_SMALL_MAX; at++) await this.#add(`k:s${at % 2}`);
   }
 
-  async write(): Promise<void> {
+  /** Resolves to the key that it has written last. */
+  async write(): Promise<string> {
     await this.#increment(`k:n${this.random.below(KEYS)}`);
     await this.#add(`k:s${this.random.below(2)}`);
     const key = `k:h${this.#sizes.size}`;
     this.#note(key, await this.#send('HSET', key, 'state', 'new'), 1);
+    return key;
   }
 
   async read(): Promise<void> {
@@ -61,9 +65,11 @@ class Client {
     await this.#expect(this.#sizes.get(set), 'SCARD', set);
     if (this.#sizes.get(counter) !== undefined) await this.#expect(0, 'SETNX', counter, '0');
     const keys = [...this.#sizes].flatMap(([key, size]) => (size === undefined ? [] : key));
-    await this.#expectAll(keys, 'KEYS', 'k:*');
+    const applied = keys.filter((key) => key !== this.unapplied);
+    await this.#expectAll(applied, 'KEYS', 'k:*');
     const documents = keys.filter((key) => key.startsWith('k:h'));
-    await this.#expectAll(documents, 'FT.SEARCH', 'idx', '@state:{new}', 'NOCONTENT', 'LIMIT', '0', '1000');
+    const search = ['FT.SEARCH', 'idx', '@state:{new}', 'NOCONTENT', 'LIMIT', '0', '1000'];
+    if (!isRefusal(await this.#expectAll(documents, ...search))) this.unapplied = undefined;
   }
 
   async #increment(key: string): Promise<void> {
@@ -93,10 +99,11 @@ class Client {
     return reply;
   }
 
-  async #expectAll(keys: readonly string[], ...words: string[]): Promise<void> {
+  async #expectAll(keys: readonly string[], ...words: string[]): Promise<string> {
     const reply = await this.#send(...words);
     const missing = new Set(keys).difference(new Set(reply.match(/k:\w+/g)));
     if (!isRefusal(reply) && missing.size > 0) this.wrong.push(`${words[0]} misses ${[...missing]}: ${reply}`);
+    return reply;
   }
 
   async #send(...words: string[]): Promise<string> {
@@ -141,7 +148,9 @@ async function run(seed: number, isRolling: boolean, before: KeyspaceRow[], afte
     anyMachine().crash('process');
     await scenario.advance(SETTLE_MS);
   }
-  for (let round = 0; round < KEYS; round++) await client.write();
+  for (let round = 1; round < KEYS; round++) await client.write();
+  const last = await client.write();
+  if (before.some(({ strict }) => strict)) client.unapplied = last;
 
   if (isRolling) {
     for (const machine of scenario.machines) {
@@ -151,8 +160,6 @@ async function run(seed: number, isRolling: boolean, before: KeyspaceRow[], afte
       await work(3);
     }
   } else {
-    // A strict write is acknowledged before it is applied, and only voters with the same N can finish it.
-    await scenario.advance(100);
     for (const machine of scenario.machines) machine.crash('process');
     const late = anyMachine();
     for (const machine of scenario.machines) if (machine !== late) await start(machine);

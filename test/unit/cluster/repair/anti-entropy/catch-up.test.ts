@@ -27,6 +27,7 @@ function open(): { readonly node: EligibilityNode; readonly differs: Set<number>
   new CatchUp({
     changes,
     compareKeyspaces: async () => true,
+    hasFormerWrites: () => false,
     flush: async () => undefined,
     log: node.world.log,
     selfId: node.membership.self.id,
