@@ -101,20 +101,16 @@ export class RepairServices {
     const awaitsVote = (group: ReplicationGroup): boolean => strict.voterState(group) === 'pending';
     const isReadyFor = (partition: Partition): boolean =>
       large.preloader.isReadyFor(partition) && !base.derived.awaits(partition);
+    const { quorumChanges } = base;
+    const node = { ...handoff, world, forest, quorumChanges, votesOn, awaitsVote, isReadyFor };
     this.rebalancer = isElastic(membership)
-      ? new Rebalancer({ ...handoff, world, forest, membership, votesOn, awaitsVote, isReadyFor }, hints, {
+      ? new Rebalancer({ ...node, membership }, hints, {
           retireAfterMs,
           graceMs: tombstoneGraceMs,
           beforeTakeover: (partition) => reapTimes.record(partition),
         })
       : undefined;
-    this.orphanSweep = new OrphanSweep(
-      handoff,
-      hints,
-      tombstoneGraceMs,
-      base.quorumChanges,
-      this.rebalancer?.isCleaningUp,
-    );
+    this.orphanSweep = new OrphanSweep(handoff, hints, tombstoneGraceMs, quorumChanges, this.rebalancer?.isCleaningUp);
     leaders.mayHoldOrphansFor = (id) => this.orphanSweep.mayHoldFor(id);
     this.#register(base, routes.partitionCount);
   }

@@ -82,6 +82,16 @@ export class QuorumChanges {
     return [...new Set([prefix, ...inner])].flatMap((key) => this.#ofKey(key));
   }
 
+  /** The other values of N that the peer now uses for keys with N = `n` here. */
+  otherNsAt(id: NodeId, n: number): readonly number[] {
+    const { keyspaces } = this;
+    const text = this.#reports.get(id)?.current ?? this.text;
+    const other = text === this.text ? undefined : keyspacesIn(text);
+    if (other === undefined) return NONE;
+    const keys = prefixesOf(keyspaces, other).filter((key) => keyspaces.of(key).n === n);
+    return keys.map((key) => other.of(key).n).filter((otherN) => otherN !== n);
+  }
+
   /** Call when a peer is known to run this configuration. */
   noteWriter(text: string): void {
     if (this.#unfilled.includes(text) || !this.#needsFill(text)) return;

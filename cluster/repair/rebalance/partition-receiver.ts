@@ -69,7 +69,9 @@ export class PartitionReceiver extends BackgroundLoop {
     private readonly beforeTakeover: (partition: Partition) => Promise<void>,
   ) {
     super(node.world.timers);
-    this.#verifier = new Verifier(node, this.pause);
+    this.#verifier = new Verifier(node, this.pause, (group, pulled) =>
+      this.#mergeAll(pulled, lacksCopy(node.membership, group)),
+    );
     node.membership.onChange(() => {
       this.#changed = true;
     });

@@ -1,4 +1,5 @@
 import type { ElasticMembership, Membership } from '../../membership/membership.js';
+import type { QuorumChanges } from '../../placement/keyspaces/quorum-changes.js';
 import type { ExchangeNode } from '../anti-entropy/exchange-node.js';
 import type { HandoffNode } from '../handoff/handoff-node.js';
 import type { ReplicationGroup } from './roles.js';
@@ -11,6 +12,7 @@ export type RebalanceMembership = Membership &
 export interface RebalanceNode extends HandoffNode, Omit<ExchangeNode, 'peers'> {
   readonly world: ExchangeNode['world'];
   readonly membership: RebalanceMembership;
+  readonly quorumChanges: Pick<QuorumChanges, 'otherNsAt'>;
   /** Whether this node is still a voter for the group's strict keys. Defaults to false. */
   readonly votesOn?: (group: ReplicationGroup) => boolean;
   /** Whether this node is about to become such a voter. Defaults to false. */

@@ -1,10 +1,14 @@
-/** Verifies received replication groups with an anti-entropy exchange against their primaries, many groups at once. */
+/**
+ * Verifies received replication groups with an anti-entropy exchange against their primaries, many groups at once.
+ * A peer with another N for some of the keys leaves them out of the group's pages and tree, so all its rows are pulled.
+ */
 
 import type { Pause } from '../../background/pause.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
 import type { SharedTree } from '../anti-entropy/comparison.js';
 import { Exchange } from '../anti-entropy/exchange.js';
+import { type PulledRow, pullPartition } from '../pull.js';
 import type { RebalanceNode } from './rebalance-node.js';
 import { type ReplicationGroup, rolesOf } from './roles.js';
 import { groupIdOf } from './transfer-rows.js';
@@ -19,15 +23,20 @@ export interface GroupToVerify {
 }
 
 export class Verifier {
+  /** `merge` resolves to whether it has stored the rows. */
   constructor(
     private readonly node: RebalanceNode,
     private readonly pause: Pause,
+    private readonly merge: (group: ReplicationGroup, rows: readonly PulledRow[]) => Promise<boolean>,
   ) {}
 
-  /** The group's other reachable primaries. */
+  /** The group's other reachable primaries, and the reachable nodes that hold some of its keys under another N. */
   partnersOf(group: ReplicationGroup): Peer[] {
-    const { membership, peers } = this.node;
-    return rolesOf(membership, group).primaries.flatMap((id) => {
+    const { membership, peers, quorumChanges } = this.node;
+    const holdsOtherwise = (id: NodeId): boolean =>
+      quorumChanges.otherNsAt(id, group.n).some((n) => membership.holds(id, group.partition, n));
+    const others = membership.nodes().flatMap(({ id }) => (holdsOtherwise(id) ? id : []));
+    return [...new Set([...rolesOf(membership, group).primaries, ...others])].flatMap((id) => {
       const peer = id === membership.self.id ? undefined : peers.get(id);
       return peer?.reachable() === true ? [peer] : [];
     });
@@ -42,12 +51,24 @@ export class Verifier {
     const equal = new Map<number, Set<NodeId>>();
     await Promise.all(
       [...byPeer].map(async ([peer, groups]) => {
-        for (const groupId of await this.#syncWith(peer, groups)) {
+        const isComparable = ({ n }: SharedTree): boolean => this.node.quorumChanges.otherNsAt(peer.id, n).length === 0;
+        const [compared, pulled] = [groups.filter(isComparable), groups.filter((group) => !isComparable(group))];
+        for (const groupId of [...(await this.#syncWith(peer, compared)), ...(await this.#pullFrom(peer, pulled))]) {
           equal.set(groupId, (equal.get(groupId) ?? new Set<NodeId>()).add(peer.id));
         }
       }),
     );
     return equal;
+  }
+
+  async #pullFrom(peer: Peer, groups: readonly ReplicationGroup[]): Promise<number[]> {
+    const pulled: number[] = [];
+    for (const group of groups) {
+      const isInGroup = ({ address }: PulledRow): boolean => this.node.keyspaces.ofRow(address).n === group.n;
+      const onRows = (rows: readonly PulledRow[]): Promise<boolean> => this.merge(group, rows.filter(isInGroup));
+      if (!this.pause.isStopped && (await pullPartition(peer, group.partition, onRows))) pulled.push(groupIdOf(group));
+    }
+    return pulled;
   }
 
   async #syncWith(peer: Peer, groups: readonly SharedTree[]): Promise<number[]> {

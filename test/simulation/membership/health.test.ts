@@ -381,3 +381,24 @@ for (const [change, before, after] of [
     for (const key of keys) t.deepEqual(await scenario.read(scenario.node(1), key), [key]);
   });
 }
+
+const FOUR = { ...LOGGED, n: 4, r: 2, w: 3 };
+for (const [change, before, after] of [
+  ['removes a keyspace with another N', [LOGGED, { ...FOUR, prefix: 'a' }], [LOGGED]],
+  ['raises N', [LOGGED], [FOUR]],
+  ['lowers N', [FOUR], [LOGGED]],
+] as const) {
+  test.serial(`no key is lost if nodes return empty from a rolling restart that ${change}`, async (t) => {
+    const scenario = await begin(before, 5);
+    const keys = Array.from({ length: 30 }, () => scenario.key('a')[0]);
+    for (const key of keys) await scenario.run(scenario.node(1), 'set', key, key);
+    for (const machine of scenario.machines) {
+      await until(scenario, () => verdictAt(scenario, machine) === 'OK');
+      machine.options = { ...machine.options, keyspaces: after };
+      await scenario.emptyDisk(machine, DETECTED_MS);
+      await until(scenario, () => stateOf(machine) === 'ready');
+    }
+    await untilHealthy(scenario);
+    for (const key of keys) t.deepEqual(await scenario.read(scenario.node(1), key), [key]);
+  });
+}
