@@ -10,6 +10,7 @@ export class RequestBuilder {
   #isWatching = false;
   /** `CLIENT CACHING` applies to the next command that is not a `CLIENT` command. */
   #followsClient = false;
+  #usesCaching = false;
   /** A transaction whose pipeline is still being submitted. */
   #open: Request | undefined;
   /** The last request that depends on a `WATCH` or `MULTI` that was sent separately. */
@@ -27,14 +28,9 @@ export class RequestBuilder {
     private readonly submit: (request: Request) => void,
   ) {}
 
-  /** Whether a command of the client's own would land inside the application's transaction, or overtake it. */
-  get isInTransaction(): boolean {
-    return this.#isInTransaction || this.#open !== undefined;
-  }
-
-  /** Whether a command of the client's own may precede the application's next one. */
+  /** Whether a command of the client's own may precede the application's next one, which no transaction allows. */
   get mayInsert(): boolean {
-    return !this.isInTransaction && !this.#followsClient;
+    return !this.#isInTransaction && this.#open === undefined && !this.#followsClient;
   }
 
   /** Whether commands that have not been sent rely on a `WATCH` or `MULTI` of the home connection. */
@@ -44,13 +40,19 @@ export class RequestBuilder {
   }
 
   /** Call for every command, after `add` if that is called. */
-  observe({ name, role }: CommandKind): void {
+  observe({ args }: Command, { name, role }: CommandKind): void {
     if (role === 'state') this.discovery.invalidate();
     this.#followsClient = name === 'client';
+    this.#usesCaching ||= this.#followsClient && String(args[0]).toLowerCase() === 'caching';
     if (name === 'multi') this.#isInTransaction = true;
     else if (name === 'watch') this.#isWatching = true;
     else if (name === 'unwatch') this.#isWatching &&= this.#isInTransaction;
     else if (name === 'reset' || (this.#isInTransaction && (name === 'exec' || name === 'discard'))) this.reset();
+  }
+
+  /** During its handshake, ioredis sends `CLIENT CACHING` at once, but queues the command that it applies to. */
+  onHomeReady(): void {
+    this.#followsClient = this.#usesCaching;
   }
 
   /** Forgets the transaction and the watches. */

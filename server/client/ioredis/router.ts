@@ -96,7 +96,7 @@ export class Router implements Transport {
       if (typeof options.commandTimeout === 'number') command.setTimeout(options.commandTimeout);
       this.#builder.add(command, kind, pipeline ?? this.#formerPipelines?.get(command));
     }
-    this.#builder.observe(kind);
+    this.#builder.observe(command, kind);
     // ioredis would repeat the command at the next home, and so stop one node after the other.
     if (kind.name === 'shutdown' || kind.name === 'debug') this.#mayMove = false;
     return isTaken;
@@ -223,7 +223,8 @@ export class Router implements Transport {
   /** Call before ioredis sends its queued commands. */
   onHomeReady(): void {
     this.#isHomeUp = true;
-    if (!this.#builder.isInTransaction) this.#ask();
+    this.#builder.onHomeReady();
+    if (this.#builder.mayInsert) this.#ask();
   }
 
   onHomeClosed(): void {

@@ -209,6 +209,23 @@ for (const [version, Client] of VERSIONS) {
     t.pass();
   });
 
+  test(`${version}: CLIENT CACHING may be sent before the client is ready`, async (t) => {
+    const listener = connect(t, Client, { port, protocol: 2 });
+    const id = await listener.client('ID');
+    await listener.subscribe('__redis__:invalidate');
+    const client = connect(t, Client, { port, enableReadyCheck: false });
+    const key = `early-cached${tag}`;
+    await once(client, 'connect');
+    await Promise.all([
+      client.call('CLIENT', 'TRACKING', 'ON', 'REDIRECT', id, 'OPTIN'),
+      client.call('CLIENT', 'CACHING', 'YES'),
+      client.get(key),
+    ]);
+    const invalidation = once(listener, 'message', { signal: AbortSignal.timeout(READY_MS) });
+    await sendCommand(port, 'SET', key, 'new');
+    t.is(`${(await invalidation)[1]}`, key);
+  });
+
   test(`${version}: no push runs without the write before it while the home is closing`, async (t) => {
     const [job, queue] = [await keyAt(port, `job${tag}-`), await keyAt(port, `queue${tag}-`)];
     const remote = await keyAt(ports[1], `remote${tag}-`);
