@@ -23,8 +23,14 @@ export interface CommandRun extends OpeningRun {
   /** Returns a function that undoes the later writes. */
   savepoint(): () => void;
   mayWrite(slot: Slot): boolean;
+  mayLeaveUnchanged(slot: Slot): boolean;
   /** Makes the run stuck on rows that a command has found missing. */
   recordGap(slot: Slot, need: Need): undefined;
+}
+
+export interface ClientKeyCommand extends KeyCommand {
+  /** Whether it is a write command, even if this call changes nothing. */
+  readonly isWrite?: boolean;
 }
 
 /** A reply, now or after some steps. It is undefined if the run is stuck. */
@@ -121,7 +127,7 @@ function handleGap(
 function finishCommand(
   run: CommandRun,
   slot: Slot,
-  command: KeyCommand,
+  command: ClientKeyCommand,
   live: LiveValue | undefined,
   length: number,
   reply: Buffer,
@@ -141,7 +147,7 @@ function finishCommand(
     const pages = command.selectsPages === true ? live.log.length - length : 0;
     batch.logWrite(slot, live, length, live.log.bytesSince(length), pages * PAGE_COST_BYTES.written);
     if (!run.mayWrite(slot)) return undefined;
-  }
+  } else if (command.isWrite === true && !run.mayLeaveUnchanged(slot)) return undefined;
   let failure: Failure | undefined;
   if (live instanceof OneRow) {
     const { types } = batch.deps.quorum;

@@ -15,7 +15,7 @@ import { KEEPS_CHANGING } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
 import { COST_MS, expectWork, isLongWork } from '../ports/long-work.js';
 import type { ReadDone } from '../quorum/get.js';
-import { placementOf } from '../quorum/key-placement.js';
+import { placementOf, unreachableQuorum } from '../quorum/key-placement.js';
 import { beforeWriting, isDiskFull } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
 import { tryFastIncrement } from '../updates/increment.js';
@@ -283,7 +283,7 @@ export class Tx implements Keys, CommandRun {
     if (outcome === undefined) return PREVIOUS_UNKNOWN;
     const { refusal, written, context, backdateUs } = outcome;
     if (refusal !== undefined) return { code: 'NotApplicable', reason: refusal };
-    if (written !== undefined && !this.mayWrite(slot)) return STUCK;
+    if (!(written === undefined ? this.mayLeaveUnchanged(slot) : this.mayWrite(slot))) return STUCK;
     return (written && this.batch.write(slot, context, written, backdateUs)) ?? outcome;
   }
 
@@ -433,6 +433,18 @@ export class Tx implements Keys, CommandRun {
     if (refusal !== undefined) this.abortRun(refusal);
     else slot.isWritten = true;
     return refusal === undefined;
+  }
+
+  /**
+   * For a write command that finds nothing to change. Fails the whole job without a write quorum, because the command
+   * may repeat one that too few replicas have stored, and its reply would acknowledge that.
+   */
+  mayLeaveUnchanged({ address }: Slot): boolean {
+    const { quorum, strict } = this.batch.deps;
+    const refusal = unreachableQuorum(quorum, address);
+    if (refusal === undefined || strict.covers(address)) return true;
+    this.abortRun(refusal);
+    return false;
   }
 
   /**

@@ -39,7 +39,8 @@ type KeyCallAt = readonly [Address, FunctionCall, (PopTurn | undefined)?];
 export function functionOf(rows: readonly CommandRow[], name: string): NamedFunction {
   const called = rows.find((row) => row.name === name)?.onKey;
   assert(called !== undefined, `${name} is not a single-key command`);
-  return namedFunction(name, called);
+  // The caller may only be looking for an element, as a blocking pop does.
+  return namedFunction(name, { ...called, isWrite: false });
 }
 
 /** Returns the encoded reply, or throws it if it is an error. See `Keys.command` for `read`. */

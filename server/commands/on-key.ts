@@ -24,7 +24,7 @@ import type { Server } from './server.js';
 const ERROR = 45; // ASCII '-'
 
 /** A command definition with a key function in place of the handler. */
-export interface KeyRow<T> extends Omit<CommandRow, 'run'>, Omit<KeyFunction<T>, 'type'> {
+export interface KeyRow<T> extends Omit<CommandRow, 'run'>, Omit<KeyFunction<T>, 'type' | 'isWrite'> {
   /** Whether `value-max-len` does not apply to the arguments, because the command stores them in parts. */
   readonly takesLongValues?: true;
   /** Validates the arguments before the key is read, as Redis does. Returns an error message if they are invalid. */
@@ -38,11 +38,10 @@ export function onKey<T>(
 ): CommandRow {
   const known = redisCommand(row.name);
   const flags = row.flags ?? known?.flags ?? [];
-  const onKey = namedFunction(row.name, { type, run, needs, onlyAdds, wrongType });
+  const isWrite = flags.includes('write');
+  const onKey = namedFunction(row.name, { type, run, needs, onlyAdds, isWrite, wrongType });
   const isRandom = known?.tips?.includes('nondeterministic_output') === true;
-  const handler = flags.includes('write')
-    ? writeHandler(onKey, takesLongValues === true)
-    : readHandler(onKey, !isRandom);
+  const handler = isWrite ? writeHandler(onKey, takesLongValues === true) : readHandler(onKey, !isRandom);
   return {
     ...row,
     onKey,

@@ -16,6 +16,7 @@ import { requestBytes } from '../../cluster/collections/key-command.js';
 import type { LiveValue } from '../../cluster/collections/live-value.js';
 import { type MayTake, type PopTurn, takesOldEnough } from '../../cluster/collections/pop-turn.js';
 import { TOO_MANY } from '../../cluster/collections/row-reader.js';
+import type { ClientKeyCommand } from '../../cluster/executor/run-command.js';
 import { COST_MS, expectWork } from '../../cluster/ports/long-work.js';
 import { WRONG_TYPE } from '../../cluster/updates/update-kind.js';
 import type { ActorId } from '../../cluster/versioning/actor.js';
@@ -102,12 +103,13 @@ export interface NamedFunction extends KeyFunction {
 }
 
 export function namedFunction(name: string, fn: KeyFunction): NamedFunction {
-  const { type, run, needs = ANY_ELEMENT, onlyAdds, wrongType } = fn;
+  const { type, run, needs = ANY_ELEMENT, onlyAdds, isWrite, wrongType } = fn;
   return {
     type,
     run,
     needs,
     onlyAdds,
+    isWrite,
     wrongType,
     name,
     visitsAll: needs.kind === 'any',
@@ -117,7 +119,7 @@ export function namedFunction(name: string, fn: KeyFunction): NamedFunction {
 }
 
 /** One invocation of a command. `requested` selects what the response includes from `key-facts.ts`. */
-export class KeyRequest implements KeyCommand {
+export class KeyRequest implements ClientKeyCommand {
   constructor(
     private readonly fn: NamedFunction,
     readonly args: readonly Buffer[],
@@ -141,6 +143,10 @@ export class KeyRequest implements KeyCommand {
 
   get merges(): boolean {
     return this.fn.onlyAdds?.(this.args) === true;
+  }
+
+  get isWrite(): boolean {
+    return this.fn.isWrite === true;
   }
 
   get visitsAll(): boolean {

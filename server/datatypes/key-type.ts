@@ -48,6 +48,8 @@ export interface KeyFunction<T = unknown> {
   readonly needs?: NeededElements | undefined;
   /** Whether the command only adds elements without reading any, so that it merges with any state on other nodes. */
   readonly onlyAdds?: ((args: readonly Buffer[]) => boolean) | undefined;
+  /** Whether the command needs a write quorum even if it changes nothing. */
+  readonly isWrite?: boolean | undefined;
 }
 
 /** A collection loaded into memory for commands to run on. An empty collection is a missing key. */
