@@ -13,7 +13,8 @@
  *              | magic | min u16 | max u16 | features | partitions | cluster id | node id | actor | nonce | later
  *              |   8   | version | version |   u32    |    u32     |     16     |   20    |   8   |  32   | fields
  *              +-------+---------+---------+----------+------------+------------+---------+-------+-------+------
- *              with feature 4, the later fields end with: 00 00 ff ff ff ff ff ff | placement patterns | their length u16
+ *              the later fields end with a trailer for the lineage (feature 16), then one for the patterns (feature 4)
+ *   trailer    00 00 ff ff ff ff ff ff | content | its length u16
  *   mac        HMAC-SHA-256(secret, "cartwheel peer handshake\n", role u8, length u32, greeting D, length u32, greeting L)
  * ```
  */
@@ -38,13 +39,14 @@ const FEATURES = 1;
 const SEVERAL_PROOFS = 2;
 const HAS_PATTERNS = 4;
 const IS_ADVANCED = 8;
+const HAS_LINEAGE = 16;
 const FEATURES_AT = 12;
 /**
- * Precedes the patterns. Earlier releases read it as the default peer timeout, or as an invalid time, and ignore the
+ * Starts a trailer. Earlier releases read it as the default peer timeout, or as an invalid time, and ignore the
  * rest.
  */
-const PATTERNS_MARK = Buffer.from('0000ffffffffffff', 'hex');
-const PATTERNS_LENGTH_BYTES = 2;
+const TRAILER_MARK = Buffer.from('0000ffffffffffff', 'hex');
+const TRAILER_LENGTH_BYTES = 2;
 /**
  * A HELLO advertises a minimum version no higher than this. A listener on an unsupported release then sends its
  * greeting instead of closing the link, so the dialler learns its version and can report the mismatch. The dialler
@@ -74,6 +76,12 @@ export interface PatternCheck {
   check(sent: Buffer, received: Buffer | undefined): string | undefined;
 }
 
+/** Like `PatternCheck`, for the lineages of the two sides (`membership/lineage.ts`). */
+export interface LineageCheck {
+  announce(): Buffer;
+  check(sent: Buffer, received: Buffer | undefined, self: NodeId, other: NodeId): string | undefined;
+}
+
 /** One side's identity, and the settings that the other side must match. */
 export interface Party {
   readonly clusterName: string;
@@ -87,6 +95,7 @@ export interface Party {
   /** Extra data appended to the greeting (see `WireOptions.extension`). */
   readonly extension?: Buffer | undefined;
   readonly patterns?: PatternCheck | undefined;
+  readonly lineages?: LineageCheck | undefined;
   /** Whether a test has advanced this side's time. The two sides would otherwise disagree on what has expired. */
   readonly isAdvanced?: boolean | undefined;
 }
@@ -99,6 +108,8 @@ export interface PeerIdentity {
   readonly version: number;
   /** The lowest version in the peer's greeting. Only a listener names its real one. */
   readonly versionMin: number;
+  /** What the peer has announced about its lineage. */
+  readonly claim?: Buffer;
 }
 
 /** What to do after a frame of the handshake. */
@@ -161,7 +172,7 @@ export class DiallingHandshake {
     }
     const secret = provedSecret(this.party, ROLE_LISTENER, this.#greeting, this.#other.bytes, body);
     if (secret === undefined) return wrongSecret();
-    const refusal = checkPatterns(this.party, this.#greeting, this.#other.bytes);
+    const refusal = checkTrailers(this.party, this.#greeting, this.#other);
     if (refusal !== undefined) return refusal;
     return {
       step: 'ready',
@@ -200,7 +211,7 @@ export class ListeningHandshake {
     }
     const secret = provedSecret(this.party, ROLE_DIALLER, this.#other.bytes, this.#greeting, body);
     if (secret === undefined) return wrongSecret();
-    const refusal = checkPatterns(this.party, this.#greeting, this.#other.bytes);
+    const refusal = checkTrailers(this.party, this.#greeting, this.#other);
     if (refusal !== undefined) return refusal;
     const response = mac(secret, ROLE_LISTENER, this.#other.bytes, this.#greeting);
     return {
@@ -224,7 +235,11 @@ function encodeGreeting(party: Party, nonce: Buffer): Buffer {
   MAGIC.copy(bytes, 0);
   bytes.writeUInt16LE(party.versionMin, 8);
   bytes.writeUInt16LE(party.versionMax, 10);
-  const features = FEATURES | (party.patterns === undefined ? 0 : HAS_PATTERNS) | (party.isAdvanced ? IS_ADVANCED : 0);
+  const features =
+    FEATURES |
+    (party.patterns ? HAS_PATTERNS : 0) |
+    (party.isAdvanced ? IS_ADVANCED : 0) |
+    (party.lineages ? HAS_LINEAGE : 0);
   bytes.writeUInt32LE(features, FEATURES_AT);
   bytes.writeUInt32LE(party.partitionCount, 16);
   clusterId(party.clusterName).copy(bytes, CLUSTER_ID_AT);
@@ -232,23 +247,36 @@ function encodeGreeting(party: Party, nonce: Buffer): Buffer {
   bytes.write(party.actor, ACTOR_AT, ACTOR_BYTES, 'hex');
   nonce.copy(bytes, NONCE_AT, 0, NONCE_BYTES);
   const parts = party.extension === undefined ? [bytes] : [bytes, party.extension];
-  const patterns = party.patterns?.announce();
-  return Buffer.concat(
-    patterns === undefined ? parts : [...parts, PATTERNS_MARK, patterns, encode(U16, patterns.length)],
-  );
+  for (const content of [party.lineages?.announce(), party.patterns?.announce()])
+    if (content !== undefined) parts.push(TRAILER_MARK, content, encode(U16, content.length));
+  return Buffer.concat(parts);
 }
 
-function laterFieldsOf(greeting: Buffer): { readonly extension: Buffer; readonly patterns?: Buffer } {
-  const later = greeting.subarray(GREETING_BYTES);
-  const end = later.length - PATTERNS_LENGTH_BYTES;
-  if ((greeting[FEATURES_AT] & HAS_PATTERNS) === 0 || end < 0) return { extension: later };
-  const start = Math.max(PATTERNS_MARK.length, end - later.readUInt16LE(end));
-  return { extension: later.subarray(0, start - PATTERNS_MARK.length), patterns: later.subarray(start, end) };
+function laterFieldsOf(greeting: Buffer): {
+  extension: Buffer;
+  claim: Buffer | undefined;
+  patterns: Buffer | undefined;
+} {
+  let extension = greeting.subarray(GREETING_BYTES);
+  const takeTrailer = (feature: number): Buffer | undefined => {
+    const end = extension.length - TRAILER_LENGTH_BYTES;
+    if ((greeting[FEATURES_AT] & feature) === 0 || end < 0) return undefined;
+    const start = Math.max(TRAILER_MARK.length, end - extension.readUInt16LE(end));
+    const content = extension.subarray(start, end);
+    extension = extension.subarray(0, start - TRAILER_MARK.length);
+    return content;
+  };
+  const patterns = takeTrailer(HAS_PATTERNS);
+  const claim = takeTrailer(HAS_LINEAGE);
+  return { extension, claim, patterns };
 }
 
-function checkPatterns({ patterns }: Party, own: Buffer, other: Buffer): HandshakeStep | undefined {
-  const sent = laterFieldsOf(own).patterns;
-  const error = sent && patterns?.check(sent, laterFieldsOf(other).patterns);
+/** The lineage comes first, so that no patterns are adopted from another cluster. */
+function checkTrailers(party: Party, own: Buffer, other: Greeting): HandshakeStep | undefined {
+  const [sent, received] = [laterFieldsOf(own), laterFieldsOf(other.bytes)];
+  const foreign = sent.claim && party.lineages?.check(sent.claim, received.claim, party.nodeId, other.identity.nodeId);
+  if (foreign !== undefined) return refuse('cluster', foreign);
+  const error = sent.patterns && party.patterns?.check(sent.patterns, received.patterns);
   return error === undefined ? undefined : refuse('partitions', error);
 }
 
@@ -279,7 +307,11 @@ function readGreeting(party: Party, body: Buffer): Greeting | (HandshakeStep & {
   }
   const nodeId = bytes.toString('hex', NODE_ID_AT, NODE_ID_AT + NODE_ID_BYTES) as NodeId;
   if (nodeId === party.nodeId) return refuse('self', `both sides are node ${nodeId}`);
-  return { bytes, identity: { nodeId, actor: readActor(bytes, ACTOR_AT), version, versionMin } };
+  const { claim } = laterFieldsOf(bytes);
+  return {
+    bytes,
+    identity: { nodeId, actor: readActor(bytes, ACTOR_AT), version, versionMin, ...(claim && { claim }) },
+  };
 }
 
 /** Caches the hash of the cluster name, which is the same for every link of a process. */

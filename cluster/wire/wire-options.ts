@@ -1,6 +1,6 @@
 import type { NodeId } from '../ring/ring.js';
 import type { ActorId } from '../versioning/actor.js';
-import type { Party, PatternCheck } from './handshake.js';
+import type { LineageCheck, Party, PatternCheck } from './handshake.js';
 import { SILENT_MAX_MS } from './limits.js';
 import type { LinkNotices } from './link-notices.js';
 import { VERSION_MAX } from './versions.js';
@@ -14,6 +14,7 @@ export interface WireOptions {
   readonly secrets: () => readonly string[];
   readonly partitionCount: number;
   readonly patterns?: PatternCheck;
+  readonly lineages?: LineageCheck;
   readonly nodeId: NodeId;
   /** Returns this node's current actor. Called for each handshake. */
   readonly actor: () => ActorId;
@@ -56,6 +57,7 @@ export function partyOf(options: WireOptions): Party {
     versionMax: Math.max(versionMin, Math.min(options.versionMax, VERSION_MAX)),
     extension: encodeExtension(options),
     patterns: options.patterns,
+    lineages: options.lineages,
     isAdvanced: options.isAdvanced?.(),
   };
 }
