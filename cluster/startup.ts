@@ -5,6 +5,7 @@
 import { refuseEarlyUpgrade } from './early-upgrade.js';
 import { fetchPeerTimes } from './membership/clocks/startup-time.js';
 import { WallClock } from './membership/clocks/wall-clock.js';
+import { Lineages } from './membership/lineage.js';
 import { contactBy } from './membership/links.js';
 import type { Membership } from './membership/membership.js';
 import { MembershipRows } from './membership/membership-rows.js';
@@ -58,6 +59,7 @@ export interface StartupState {
   readonly startsGradually: boolean;
   readonly membership: Membership;
   readonly patterns: PlacementPatterns;
+  readonly lineages: Lineages;
   readonly identity: Identity;
   readonly keyspaces: Keyspaces;
   readonly forest: MerkleForest;
@@ -92,16 +94,18 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
     !(await Identity.isStored(store)) && !(await new MembershipRows(store, partitionCount).holdsKeys());
   const { placementPatterns = [] } = options;
   const patterns = await PlacementPatterns.open(store, machine.log, partitionCount, placementPatterns, isFirstStart);
+  const lineages = new Lineages();
   // A temporary actor for the queries during startup. The node gets its real actor later.
   const wireAs: WireAs = (id) => {
     const actor = makeActor(machine.random.bytes(INCARNATION_BYTES), 0);
-    return wireOf(
+    const wire = wireOf(
       options,
       patterns,
       id,
       () => actor,
       () => upgrade.versionMin,
     );
+    return { ...wire, lineages };
   };
   const membership = await membershipOf(machine, store, options, upgrade, wireAs, contacted, isFirstStart);
   const { self } = membership;
@@ -170,6 +174,7 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
     startsGradually: isClusterBusy && holdsAny(membership, forest),
     membership,
     patterns,
+    lineages,
     identity,
     keyspaces,
     forest,
@@ -236,6 +241,7 @@ async function membershipOf(
   return openMembership(world, store, plan, {
     classes: options.keyspaces.map(({ n }) => n),
     allowsNeighbours: () => upgrade.mayHave('neighbours'),
+    hasLineages: upgrade.offers('lineages'),
     storesOwnState: async () =>
       !isFirstStart && ((await storesOverridingState(store, world.log)) || wasLinked(await loadSiteState(store))),
     contact: async (...target) => {

@@ -94,6 +94,7 @@ export const SHORT_FORMS = {
   'simulation/leaders/shares': ['a node that joins under load announces no shares'],
   'simulation/membership/configured-users': [],
   'simulation/membership/health': ['no key is lost if each disk *: seed 1', 'with one node down, another can stop *'],
+  'simulation/membership/lineage': ['a cluster from seeds * as its seed', 'wiped members that *'],
   'simulation/membership/readiness': ['a restarted node becomes ready only when *'],
   'simulation/merging/bounds': [],
   'simulation/merging/examples': ['the examples of conflicts hold with small collections'],

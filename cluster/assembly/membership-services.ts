@@ -13,14 +13,27 @@ import type { NodeBase } from './node-base.js';
 import type { QuorumServices } from './quorum-services.js';
 import type { SharedState } from './shared-state.js';
 
-export function assembleMembership(base: NodeBase, services: QuorumServices, strict: Strict): void {
-  const { gossip, hybridClock, identity, keyspaces, patterns, peers, queries, tasks, upgrade, world } = base;
+export function assembleMembership(
+  base: NodeBase,
+  shared: SharedState,
+  services: QuorumServices,
+  strict: Strict,
+): void {
+  const { gossip, hybridClock, identity, keyspaces, lineages, patterns, peers, queries, tasks, upgrade, world } = base;
   const clockSync = new ClockSync(world, world.clock, hybridClock, peers);
   queries.on(QUERY_KIND.clock, clockSync.respond);
   tasks.add('clockSync', clockSync);
   patterns.attach({ peers: () => peers.values(), isEmpty: () => isEmpty(services) });
   queries.on(QUERY_KIND.patterns, patterns.answer);
   if (gossip === undefined) return;
+  lineages.attach({
+    claim: () => ({
+      ...gossip.origin(),
+      hasState: shared.isOverriding(),
+      isEmpty: isEmpty(services) ?? base.isFirstStart,
+    }),
+    take: (lineage) => gossip.takeLineage(lineage),
+  });
   const links = gossipLinks(peers, () => identity.actor, queryOrRelay.bind(undefined, services.leaders));
   const rounds = gossip.gossipTask(links, upgrade, () => servesStrictKeys(strict, keyspaces));
   queries.on(QUERY_KIND.gossip, gossip.respond);

@@ -55,6 +55,7 @@ export function assembleBase(startup: StartupState, options: NodeOptions): NodeB
     // Record a heartbeat on every handshake: a peer whose data directory is newer than our last heartbeat is assumed
     // to know nothing of earlier data.
     extension: clockHandshake(hybridClock, () => identity.markAlive()),
+    lineages: startup.lineages,
     notices: new LinkNotices(),
     isAdvanced: () => world.clock.advancedMs > 0,
   };

@@ -5,6 +5,8 @@ import { drain } from '../services/drain.js';
 import { PeerService } from '../wire/peer-service.js';
 import type { NodeParts } from './node-parts.js';
 
+const NEW_LINEAGE = 'the node has taken the lineage of another cluster';
+
 /** Starts and stops the components of a node. `ClusterNode` documents the methods. */
 export class NodeLifecycle {
   readonly #parts: NodeParts;
@@ -12,12 +14,17 @@ export class NodeLifecycle {
   #wasDialled = false;
 
   constructor(parts: NodeParts) {
-    const { peers, queries, wire, world } = parts.base;
+    const { gossip, peers, queries, wire, world } = parts.base;
     this.#parts = parts;
     this.#service = new PeerService(world, wire, parts.core.serve(queries), (id) => {
       this.#wasDialled = true;
       parts.repair.outage.noteContact(id);
       peers.get(id)?.dialSoon();
+    });
+    // The nodes of the previous lineage must give way too, before the state of the new one reaches them.
+    gossip?.onLineageChange(() => {
+      this.#service.reconnect(NEW_LINEAGE);
+      for (const peer of peers.values()) if (peer.reachable() || peer.isOnProbation()) peer.reconnect(NEW_LINEAGE);
     });
     parts.repair.outage.closeSilentLink = (id, ms) => this.#service.closeIfSilent(id, ms);
     parts.services.slowness.hasLongCommand = () => this.#service.hasLongCommand;

@@ -49,7 +49,7 @@ export function assembleNode(startup: StartupState, sampled: SampledStore, optio
   const repair = new RepairServices(base, services, core);
   const sweeps = assembleSweeps(base, shared, services, core, repair);
   const { evictor, flushSweep } = sweeps;
-  assembleMembership(base, services, core.strict);
+  assembleMembership(base, shared, services, core.strict);
   const pubSub = assemblePubSub(base, core);
   const sites = assembleSites(base, { shared, services, core, repair, evictor, pubSub });
   const health = assembleHealth(base, services, core.strict, repair, catchUp);

@@ -15,16 +15,6 @@ import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND, type Queries } from '../wire/queries.js';
 import type { NodeBase } from './node-base.js';
 
-/** What a single node with its own state tells a cluster that may take it for a member with a lost disk. */
-const HARMLESS_QUERIES: ReadonlySet<number> = new Set([
-  QUERY_KIND.gossip,
-  QUERY_KIND.clock,
-  QUERY_KIND.clientPorts,
-  QUERY_KIND.keyspaces,
-  QUERY_KIND.patterns,
-  QUERY_KIND.finalizedVersion,
-]);
-
 export class SharedState {
   readonly keyspaceAgreement: KeyspaceAgreement;
   readonly portRegistry: PortRegistry;
@@ -62,8 +52,8 @@ export class SharedState {
     this.strictRules = new ReplicatedConfig(STRICT_RULES, shared, stored.strictRules);
     this.hasSiteId = () => wasLinked(stored.sites);
     this.#registerQueries(queries);
-    base.gossip?.refuseAdoptionWhile(() => this.#isOwn());
-    queries.isWithheld = (kind, from) => !HARMLESS_QUERIES.has(kind) && base.gossip?.withholdsFrom(from) === true;
+    // A member that has lost its disk, and has started alone, gets its cluster's state before it adopts the log.
+    base.gossip?.refuseAdoptionWhile(() => !this.databases.wasGreeted && this.isOverriding());
     peers.onAdded((peer) => {
       // A peer on probation may already serve clients. A pull also makes it fetch what it has missed.
       peer.onProbation(() => {
@@ -88,10 +78,9 @@ export class SharedState {
     void this.strictRules.syncFrom(peer);
   }
 
-  /** A member that has lost its disk, and has started alone, gets its cluster's state before it adopts the log. */
-  #isOwn(): boolean {
+  /** Whether this state would override that of another cluster. */
+  isOverriding(): boolean {
     const { databases, following, indexes, libraries, strictRules, users } = this;
-    if (databases.wasGreeted) return false;
     const configs = [indexes.config, libraries, users, strictRules].map(({ state }) => state);
     return this.hasSiteId() || isOverriding(databases.current, following.state, configs);
   }

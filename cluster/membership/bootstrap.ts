@@ -11,6 +11,7 @@ import { exchange, type GossipParty, type GossipPeer } from './gossip.js';
 import type { Side } from './gossip-exchange.js';
 import type { GossipDelta, Introduction } from './gossip-message.js';
 import { REPLACE_WAIT_MS, SEED_RETRY_MS, WAITING_LOG_PERIOD_MS } from './limits.js';
+import { COMMON_LINEAGE } from './lineage.js';
 import type { Contact } from './links.js';
 import { chooseNodeId } from './local-id.js';
 import { isSameAddress } from './membership.js';
@@ -22,6 +23,7 @@ import type { MembershipPlan } from './plan.js';
 export interface BootstrapResult {
   readonly view: ClusterView;
   readonly id: NodeId;
+  readonly lineage: string;
 }
 
 /**
@@ -87,6 +89,8 @@ class JoiningNode implements GossipParty {
   known: BootstrapResult | undefined;
   /** The last seed that answered did not know the node that is to be replaced. */
   lacksReplaced = false;
+  /** The lineage of the seed that is being queried. */
+  #lineage = COMMON_LINEAGE;
 
   constructor(
     private readonly world: World,
@@ -97,6 +101,7 @@ class JoiningNode implements GossipParty {
   /** Gossips with a seed, if it was reached. Resolves to an error message, or to undefined on success. */
   async querySeed(seed: string, node: Awaited<ReturnType<Contact>>): Promise<string | undefined> {
     if (typeof node === 'string') return node;
+    this.#lineage = node.lineage ?? COMMON_LINEAGE;
     const error = await exchange(this, { id: node.id, address: seed }, (body) => node.send(body));
     node.close();
     if (this.known === undefined) return error ?? 'it is not part of any cluster';
@@ -127,7 +132,7 @@ class JoiningNode implements GossipParty {
     if (learned.id !== self.id || learned.view.lastRemovalOf(self.id) !== undefined) this.known = learned;
   }
 
-  async offerHistory(): Promise<string> {
+  offerHistory(): string {
     return 'this node has no membership log to offer yet';
   }
 
@@ -155,7 +160,7 @@ class JoiningNode implements GossipParty {
       const ownership = readOwnership(bytes, partitionCount);
       if (typeof ownership !== 'string') view.ownerships.merge(ownership);
     }
-    return { view, id: chooseNodeId(view, self, this.world.random) };
+    return { view, id: chooseNodeId(view, self, this.world.random), lineage: this.#lineage };
   }
 
   refused(from: GossipPeer, reason: string): void {

@@ -11,8 +11,10 @@ import type { QueryResponder } from '../wire/queries.js';
 import type { Features } from '../wire/versions.js';
 import { THIS_NODE } from './audit.js';
 import type { EventContent, MembershipEvent } from './event.js';
+import { isAlone } from './founding.js';
 import { exchange, type GossipPeer, GossipRounds, handleGossip, Partners, type SendGossip } from './gossip.js';
 import { DEGRADED_SEED_ROUNDS, LEAVE_NOTIFY_COUNT, SEED_ROUNDS } from './limits.js';
+import type { Claim } from './lineage.js';
 import type { Contact, GossipLinks } from './links.js';
 import { processAt } from './local-id.js';
 import type { LocalMembership } from './local-membership.js';
@@ -53,6 +55,7 @@ export class GossipMembership implements ElasticMembership {
    */
   readonly #memberAtSeed = new Map<string, Member>();
   #onDuplicate: () => void = () => undefined;
+  #onLineageChange: () => void = () => undefined;
   #links: GossipLinks = NO_LINKS;
   #features: Features = { has: () => false };
   #isServing: () => boolean = () => true;
@@ -75,7 +78,6 @@ export class GossipMembership implements ElasticMembership {
       ({ host, port }) => !isSameAddress({ host, peerPort: port }, plan.self),
     );
     own.onUpdate(() => this.#rounds.scheduleSoon());
-    own.onUnfit = () => this.#onDuplicate();
   }
 
   get self(): Member {
@@ -111,9 +113,19 @@ export class GossipMembership implements ElasticMembership {
     this.own.hasOwnState = hasOwnState;
   }
 
-  /** See `LocalMembership.withholdsFrom`. */
-  withholdsFrom(caller: NodeId): boolean {
-    return this.own.withholdsFrom(caller);
+  /** The membership's part of this node's claim. */
+  origin(): Pick<Claim, 'lineage' | 'founders' | 'isAlone'> {
+    const { events, foundersId } = this.own.view.history;
+    return { lineage: this.own.lineage, founders: foundersId, isAlone: isAlone(events, this.self.id) };
+  }
+
+  takeLineage(lineage: string): void {
+    this.own.takeLineage(lineage);
+    this.#onLineageChange();
+  }
+
+  onLineageChange(callback: () => void): void {
+    this.#onLineageChange = callback;
   }
 
   /** Whether this node is alone and empty, so that it would adopt the log of a cluster. Rejects with `StoreError`. */

@@ -40,7 +40,7 @@ export interface GossipParty {
    * Called when another node wants to adopt this node's log. This node then joins no other cluster for a while. Returns
    * an error message if the log can't be offered.
    */
-  offerHistory(view: ClusterView): Promise<string | undefined>;
+  offerHistory(view: ClusterView): string | undefined;
   /** Replaces the local membership log with another cluster's. Resolves to an error message on failure. */
   adopt(delta: GossipDelta, cluster: Introduction, from: GossipPeer): Promise<string | undefined>;
   /** Takes the placement with which another node says that the cluster was founded, if this node can use it. */
@@ -82,7 +82,7 @@ export async function exchange(party: GossipParty, other: GossipPeer, send: Send
     party.refused(other, FOREIGN);
     return FOREIGN;
   }
-  const error = relation === 'is adopted' ? await party.offerHistory(own.view) : undefined;
+  const error = relation === 'is adopted' ? party.offerHistory(own.view) : undefined;
   if (error !== undefined) return error;
   const reply = decodeResponse(await send(buildGive(own, relation, response)));
   if (typeof reply === 'string') return reply;
@@ -118,7 +118,7 @@ export async function handleGossip(party: GossipParty, from: GossipPeer, body: B
     relation === 'adopts'
       ? await party.adopt(message, message, from)
       : relation === 'is adopted'
-        ? await party.offerHistory(own.view)
+        ? party.offerHistory(own.view)
         : undefined;
   if (error !== undefined) return encodeGossip({ step: 'refused', text: error });
   return respondToGive(await party.side(), message);

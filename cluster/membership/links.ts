@@ -11,6 +11,7 @@ import { RateLimitedLog } from '../wire/rate-limited-log.js';
 import { SeedPeer } from '../wire/seed-peer.js';
 import type { WireOptions } from '../wire/wire-options.js';
 import { WAITING_LOG_PERIOD_MS } from './limits.js';
+import { decodeClaim } from './lineage.js';
 
 /** The persistent links to known nodes. */
 export interface GossipLinks {
@@ -27,6 +28,7 @@ export interface ContactedNode {
   readonly id: NodeId;
   /** The actor of the process that responded. */
   readonly actor: ActorId;
+  readonly lineage?: string | undefined;
   send(body: Buffer): Promise<Buffer | CallError>;
   close(): void;
 }
@@ -65,6 +67,7 @@ export function contactBy(world: World, wire: Omit<WireOptions, 'nodeId'>): Cont
     return {
       id: seed.identity.nodeId,
       actor: seed.identity.actor,
+      lineage: decodeClaim(seed.identity.claim)?.lineage,
       send: (body) => seed.query(QUERY_KIND.gossip, body),
       close: () => seed.close(),
     };

@@ -25,9 +25,6 @@ const LAST_STAYS = 'the other members left first: this node stays as the last me
 const TOO_LATE = 'another node has already replaced the same dead node: this one joins as an additional member';
 const REJOINS = 'the cluster removed this node before its data directory was created: joining again';
 const REFOUNDED = 'the cluster was founded with another placement than this node assumed: using that of the cluster';
-const OWN_STATE =
-  'a cluster counts this node as a member, but it was flushed or changed while it ran alone, which would override that cluster: stopping. ' +
-  'If that cluster has the data, start this node with seeds and an empty directory; otherwise stop that cluster';
 const FULL = 'the membership log is full: nodes may disagree about the members';
 
 export type MembershipWorld = Pick<World, 'clock' | 'timers' | 'random' | 'log'>;
@@ -42,8 +39,7 @@ export interface InitialMembership {
   readonly classes: readonly number[];
   /** When the node started on its empty data directory, if known. */
   readonly createdMs: number | undefined;
-  /** Whether an earlier process has offered the log of this single node to a joining node. */
-  readonly wasOffered: boolean;
+  readonly lineage: string;
   /** False while the cluster is known to admit nodes that lack neighbour placement. */
   readonly allowsNeighbours: () => boolean;
 }
@@ -53,9 +49,6 @@ export class LocalMembership implements GossipParty {
   readonly audit: Audit;
   /** Whether this node has replicated state, such as a flush, that would override that of a cluster which it joins. */
   hasOwnState: () => boolean = () => false;
-  /** Called when this node must stop, because its cluster expects it but cannot readmit it. */
-  onUnfit: () => void = () => undefined;
-  readonly #callers = new Set<NodeId>();
   readonly #rows: MembershipRows;
   readonly #configured: Member;
   readonly #classes: readonly number[];
@@ -73,8 +66,7 @@ export class LocalMembership implements GossipParty {
   #isAdopting = false;
   /** Monotonic time at which the log was last offered to another node for adoption. */
   #offeredUs: number | undefined;
-  /** Whether a joining node may call, also after a restart. It needs this node's state before it serves clients. */
-  #wasOffered: boolean;
+  #lineage: string;
   /** Serializes local changes. */
   #queue: Promise<void> = Promise.resolve();
 
@@ -86,7 +78,7 @@ export class LocalMembership implements GossipParty {
     this.#configured = self;
     this.#classes = [...new Set(start.classes)];
     this.#createdMs = start.createdMs;
-    this.#wasOffered = start.wasOffered;
+    this.#lineage = start.lineage;
     this.#allowsNeighbours = start.allowsNeighbours;
     this.#view = view;
     this.#isJoining = start.isJoining;
@@ -110,14 +102,14 @@ export class LocalMembership implements GossipParty {
     return this.#changedUs;
   }
 
-  /**
-   * Call for a query that only a member would send. Its cluster may be one that has lost this node's disk, and must not
-   * get the state that this node has made alone. Gossip tells that cluster from a joining node.
-   */
-  withholdsFrom(caller: NodeId): boolean {
-    if (!this.#guardsOwnState()) return false;
-    this.#callers.add(caller);
-    return true;
+  get lineage(): string {
+    return this.#lineage;
+  }
+
+  /** Bypasses the queue. The store keeps the order of writes, so the lineage precedes all state that comes with it. */
+  takeLineage(lineage: string): void {
+    this.#lineage = lineage;
+    this.#rows.write({ lineage }, true).catch((error) => this.logStoreError(error, 'the lineage could not be stored'));
   }
 
   state(): MemberState {
@@ -159,19 +151,14 @@ export class LocalMembership implements GossipParty {
 
   // This node still looks like a single node until the adopter has joined. It must not join a third node in that time,
   // or the adopter would be left in a cluster without its founder.
-  async offerHistory(view: ClusterView): Promise<string | undefined> {
+  offerHistory(view: ClusterView): string | undefined {
     if (this.#isAdopting || view !== this.#view) return NOT_NEW;
     this.#offeredUs = this.world.clock.monotonicUs();
-    if (!isAlone(view.history.events, this.#configured.id)) return undefined;
-    this.#wasOffered = true;
-    // A node with a full disk must still be able to grow.
-    await this.#rows.markOffered().catch((error) => this.logStoreError(error, 'an offer to join could not be stored'));
     return undefined;
   }
 
   refused(from: GossipPeer, reason: string): void {
-    if (this.#callers.has(from.id) && this.#guardsOwnState()) this.#stayOut(from);
-    else this.audit.refused('gossip', from.id, from.address, reason);
+    this.audit.refused('gossip', from.id, from.address, reason);
   }
 
   /** Logs a store failure for the operator. Any other error is a bug and is rethrown. */
@@ -181,10 +168,6 @@ export class LocalMembership implements GossipParty {
   }
 
   merge(delta: GossipDelta, from: GossipPeer): void {
-    if (this.#guardsOwnState() && this.#isFromFormerCluster(delta, from)) {
-      this.#stayOut(from);
-      return;
-    }
     const before = this.state();
     const events = this.#view.addEvents(this.#readEvents(delta.events, from).filter(({ dot }) => dot.counter > 0));
     const ownerships = this.#readOwnerships(delta.ownerships, from).filter((received) =>
@@ -331,24 +314,6 @@ export class LocalMembership implements GossipParty {
     if (createdMs === undefined || createdMs > this.world.clock.nowMs() || !this.#view.isRemoved(id)) return false;
     const removal = this.#view.lastRemovalOf(id);
     return removal !== undefined && removal.dot.counter < createdMs * 1000;
-  }
-
-  #guardsOwnState(): boolean {
-    return !this.#wasOffered && this.hasOwnState() && isAlone(this.#view.history.events, this.#configured.id);
-  }
-
-  #stayOut(from: GossipPeer): void {
-    this.audit.refused('join', this.#configured.id, from.address, OWN_STATE);
-    this.onUnfit();
-  }
-
-  /** A first node that has lost its disk founds the same cluster again, whose log is then older than the directory. */
-  #isFromFormerCluster(delta: GossipDelta, from: GossipPeer): boolean {
-    const createdUs = (this.#createdMs ?? Number.POSITIVE_INFINITY) * 1000;
-    return (
-      this.#readEvents(delta.events, from).some(({ dot }) => dot.counter > 0 && dot.counter < createdUs) &&
-      this.#readOwnerships(delta.ownerships, from).some((received) => this.#showsLostDisk(received))
-    );
   }
 
   /** A record about this node that did not come from this data directory means that the disk was lost. */

@@ -13,7 +13,7 @@
  *
  * The metadata row `neighbours` exists if the cluster was founded with that placement. Its u8 is 1 while the choice is
  * tentative, and 0 afterwards. Earlier releases would report it as damaged among the rows above.
- * The metadata row `offered` exists once this node, while alone, has offered its log to a joining node.
+ * The metadata row `lineage` has the cluster's lineage, see `lineage.ts`.
  */
 
 import { pagesOf } from '../background/store-pages.js';
@@ -25,6 +25,7 @@ import { kindRange, STORAGE_KIND, storageKey, storedKey } from '../storage/disk/
 import { readRow, writeRows } from '../storage/disk/store-calls.js';
 import { DOT_BYTES, ID_BYTES, type MembershipEvent, readEvent, writeDot } from './event.js';
 import type { FoundingScheme } from './founding-scheme.js';
+import { LINEAGE_BYTES } from './lineage.js';
 import { DIR_ID_BYTES, encodeOwnership, type Ownership, readOwnership } from './ownership.js';
 
 const FORMAT = 1;
@@ -39,7 +40,7 @@ const KEY = {
   node: rowKey('node'),
   entering: rowKey('entering'),
   neighbours: storageKey(STORAGE_KIND.meta, 0, 0, 'neighbours'),
-  offered: storageKey(STORAGE_KIND.meta, 0, 0, 'offered'),
+  lineage: storageKey(STORAGE_KIND.meta, 0, 0, 'lineage'),
 } as const;
 
 /** The membership state loaded from disk. */
@@ -51,6 +52,7 @@ export interface StoredMembership {
   readonly node: NodeId | undefined;
   readonly isJoining: boolean;
   readonly founding: FoundingScheme;
+  readonly lineage: string | undefined;
   readonly events: readonly MembershipEvent[];
   readonly ownerships: readonly Ownership[];
 }
@@ -63,6 +65,7 @@ export interface MembershipWrite {
   readonly node?: NodeId;
   readonly isJoining?: boolean;
   readonly founding?: FoundingScheme;
+  readonly lineage?: string;
   readonly events?: readonly MembershipEvent[];
   readonly ownerships?: readonly Ownership[];
   readonly removed?: readonly MembershipEvent[];
@@ -101,7 +104,9 @@ export class MembershipRows {
       }
     }
     const neighbours = await readRow(this.store, KEY.neighbours);
+    const lineage = await readRow(this.store, KEY.lineage);
     return {
+      lineage: lineage?.length === LINEAGE_BYTES ? lineage.toString('hex') : undefined,
       founding: { scheme: neighbours === undefined ? 'scattered' : 'neighbours', isTentative: neighbours?.[0] === 1 },
       dirId: dirId?.length === 2 * DIR_ID_BYTES ? dirId : undefined,
       createdMs,
@@ -114,7 +119,7 @@ export class MembershipRows {
 
   /** With `sync` the rows survive a loss of power. Rejects with `StoreError`. */
   write(rows: MembershipWrite, sync: boolean): Promise<void> {
-    const { dirId, createdMs, node, isJoining, founding, events, ownerships, removed } = rows;
+    const { dirId, createdMs, node, isJoining, founding, lineage, events, ownerships, removed } = rows;
     const writes: StoreWrite[] = [];
     if (dirId !== undefined) {
       writes.push({ key: KEY.format, value: encodeFormat(createdMs) });
@@ -126,22 +131,13 @@ export class MembershipRows {
       const value = founding.scheme === 'neighbours' ? Buffer.of(Number(founding.isTentative)) : undefined;
       writes.push({ key: KEY.neighbours, value });
     }
+    if (lineage !== undefined) writes.push({ key: KEY.lineage, value: Buffer.from(lineage, 'hex') });
     for (const event of removed ?? []) writes.push({ key: eventKey(event), value: undefined });
     for (const event of events ?? []) writes.push({ key: eventKey(event), value: event.bytes });
     for (const ownership of ownerships ?? []) {
       writes.push({ key: ownershipKey(ownership), value: encodeOwnership(ownership, this.partitionCount) });
     }
     return writeRows(this.store, writes, sync);
-  }
-
-  /** Rejects with `StoreError`. */
-  async wasOffered(): Promise<boolean> {
-    return (await readRow(this.store, KEY.offered)) !== undefined;
-  }
-
-  /** Rejects with `StoreError`. */
-  markOffered(): Promise<void> {
-    return writeRows(this.store, [{ key: KEY.offered, value: Buffer.of(1) }], true);
   }
 
   /**

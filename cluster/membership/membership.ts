@@ -96,7 +96,7 @@ export interface ElasticMembership extends Membership {
   useNeighbours(): Promise<string | undefined>;
   /** Joins the cluster of the node at that address. Resolves with the reason if that is not possible. */
   meet(address: MemberAddress): Promise<string | undefined>;
-  /** Calls `callback` if the cluster uses another process with this node's id, or cannot take this directory back. */
+  /** Calls `callback` if another process runs with this node's id and the cluster is using that process. */
   onDuplicate(callback: () => void): void;
   /**
    * Announces that this node has finished leaving, so that peers close their links to it. Resolves to whether members

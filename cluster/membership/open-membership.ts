@@ -12,6 +12,7 @@ import type { MembershipEvent } from './event.js';
 import { foundingEvents, isAlone, replacesFounders } from './founding.js';
 import { foundingSchemeOf } from './founding-scheme.js';
 import { GossipMembership } from './gossip-membership.js';
+import { COMMON_LINEAGE, newLineage } from './lineage.js';
 import type { Contact } from './links.js';
 import { processAt } from './local-id.js';
 import { LocalMembership } from './local-membership.js';
@@ -26,7 +27,8 @@ const OWN_STATE =
   'a node must join with an empty directory (to grow a single node into a cluster, start the other nodes with this one as their seed)';
 
 /** The cluster view, this node's id, and whether it still has to join. */
-interface InitialState extends BootstrapResult {
+interface InitialState extends Omit<BootstrapResult, 'lineage'> {
+  readonly lineage: string | undefined;
   readonly isJoining: boolean;
 }
 
@@ -36,6 +38,8 @@ export interface MembershipDependencies {
   readonly contact: Contact;
   /** False while the cluster is known to admit nodes that lack neighbour placement. */
   readonly allowsNeighbours: () => boolean;
+  /** False if nodes of an earlier release may join, which know no lineages. */
+  readonly hasLineages: boolean;
   /** Whether the directory has replicated state, such as a flush, that would override that of a cluster. */
   readonly storesOwnState: () => Promise<boolean>;
 }
@@ -58,7 +62,9 @@ export async function openMembership(
   const stored = await rows.load(world.log);
   const isEmpty = stored.events.length === 0 && !(await rows.holdsKeys());
   const createdMs = isEmpty ? world.clock.nowMs() : stored.createdMs;
-  const { view, isJoining, id } = await loadInitialState(world, rows, { ...stored, createdMs }, plan, deps);
+  const dirId = stored.dirId ?? world.random.bytes(DIR_ID_BYTES).toString('hex');
+  const initial = await loadInitialState(world, rows, { ...stored, createdMs, dirId }, plan, deps);
+  const { view, isJoining, id } = initial;
   if (!isJoining && view.isRemoved(id)) {
     const reason = view.stateOf(id) === 'gone' ? 'has left its cluster' : 'was forgotten, or replaced, by its cluster';
     throw new StoreError(
@@ -69,9 +75,20 @@ export async function openMembership(
   const { classes, contact, allowsNeighbours } = deps;
   await rejectDuplicate(world, contact, view.find(id), self);
   if (stored.node !== id) await rows.write({ node: id }, true);
-  const wasOffered = !isEmpty && isAlone(view.history.events, id) && (await rows.wasOffered());
-  const initial = { self, view, isJoining, classes, createdMs, wasOffered, allowsNeighbours };
-  const own = new LocalMembership(world, rows, initial);
+  let { lineage = COMMON_LINEAGE } = initial;
+  if (initial.lineage === undefined && deps.hasLineages && isAlone(view.history.events, id)) {
+    lineage = newLineage(world.clock.nowMs(), dirId);
+    await rows.write({ lineage }, true);
+  }
+  const own = new LocalMembership(world, rows, {
+    self,
+    view,
+    isJoining,
+    classes,
+    createdMs,
+    lineage,
+    allowsNeighbours,
+  });
   return new GossipMembership(own, { ...plan, self }, contact, isEmpty && !isJoining);
 }
 
@@ -114,11 +131,11 @@ export async function storedState(log: Log, store: Store, partitionCount: number
 async function loadInitialState(
   world: World,
   rows: MembershipRows,
-  stored: StoredMembership,
+  stored: StoredMembership & { readonly dirId: string },
   plan: MembershipPlan,
   deps: MembershipDependencies,
 ): Promise<InitialState> {
-  const dirId = stored.dirId ?? world.random.bytes(DIR_ID_BYTES).toString('hex');
+  const { dirId } = stored;
   const directory = { dirId, createdMs: stored.createdMs };
   if (stored.events.length === 0 && plan.seeds.length > 0) {
     if (await rows.holdsKeys()) {
@@ -148,16 +165,26 @@ async function loadInitialState(
     view.refound('scattered');
     await rows.write({ founding: foundingSchemeOf(view) }, true);
   }
-  if (stored.events.length > 0 && events === stored.events) return { view, id, isJoining: stored.isJoining };
+  if (stored.events.length > 0 && events === stored.events)
+    return { view, id, isJoining: stored.isJoining, lineage: stored.lineage };
   const presumed: Ownership = { node: id, kind: 'presumed', dirId };
   const isNew = view.ownerships.get(id) === undefined;
   if (isNew) view.ownerships.merge(presumed);
   const founding = foundingSchemeOf(view);
+  // Several founders cannot agree on a lineage of their own before they have met.
+  const lineage = plan.founders.length > 1 ? COMMON_LINEAGE : undefined;
   await rows.write(
-    { removed: stored.events, ...directory, founding, events, ownerships: isNew ? [presumed] : [] },
+    {
+      removed: stored.events,
+      ...directory,
+      ...(lineage && { lineage }),
+      founding,
+      events,
+      ownerships: isNew ? [presumed] : [],
+    },
     true,
   );
-  return { view, id, isJoining: false };
+  return { view, id, isJoining: false, lineage };
 }
 
 /** Returns the stored events, unless they are only founding events and the configuration adds or removes founders. */
@@ -184,7 +211,7 @@ async function join(
   directory: Pick<MembershipWrite, 'createdMs'> & { readonly dirId: string },
   plan: MembershipPlan,
   deps: MembershipDependencies,
-  { view, id }: BootstrapResult,
+  { view, id, lineage }: BootstrapResult,
 ): Promise<InitialState> {
   const state = view.stateOf(id);
   const isJoining = state !== 'member' && state !== 'leaving';
@@ -206,8 +233,8 @@ async function join(
   const { events } = view.history;
   const founding = foundingSchemeOf(view);
   await rows.write(
-    { ...directory, node: id, isJoining, founding, events, ownerships: [...view.ownerships.all()] },
+    { ...directory, node: id, isJoining, founding, lineage, events, ownerships: [...view.ownerships.all()] },
     true,
   );
-  return { view, id, isJoining };
+  return { view, id, isJoining, lineage };
 }

@@ -66,6 +66,11 @@ export class PeerService implements InboundOwner {
     });
   }
 
+  /** Closes the authenticated links. Their nodes dial again. */
+  reconnect(text: string): void {
+    for (const link of this.#linkOf.values()) link.close('replaced', text);
+  }
+
   /** Closes the node's link if it has been silent for `ms`. Returns whether the node now has no link. */
   closeIfSilent(node: NodeId, ms: number): boolean {
     return this.#linkOf.get(node)?.closeIfSilent(this.world.clock.monotonicUs(), ms) ?? true;

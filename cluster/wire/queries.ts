@@ -72,8 +72,6 @@ export type QueryResponder = (from: NodeId, body: Buffer, respond: (reply: Buffe
 
 /** The registry of this node's query handlers. */
 export class Queries {
-  /** Whether queries of this kind fail for now. */
-  isWithheld: (kind: number, from: NodeId) => boolean = () => false;
   readonly #byKind = new Map<number, QueryResponder>();
 
   /** Registers the handler for `kind`. */
@@ -84,7 +82,7 @@ export class Queries {
   /** Dispatches a peer's query. An unknown kind gets an empty response. */
   dispatch(from: NodeId, query: Buffer, respond: (reply: Buffer) => void, address?: string): void {
     const responder = query.length === 0 ? undefined : this.#byKind.get(query.readUInt8(0));
-    if (responder === undefined || this.isWithheld(query[0], from)) respond(Buffer.alloc(0));
+    if (responder === undefined) respond(Buffer.alloc(0));
     else responder(from, query.subarray(1), respond, address);
   }
 }

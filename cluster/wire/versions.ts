@@ -68,6 +68,8 @@ export const FEATURE_VERSIONS = {
   extendedTypes: 17,
   /** Nodes store the definitions of search indexes, and answer searches. */
   search: 17,
+  /** A node that founds a cluster alone gives it a lineage, which keeps nodes of earlier releases out. */
+  lineages: 17,
 } as const;
 
 export type Feature = keyof typeof FEATURE_VERSIONS;

@@ -5,7 +5,7 @@ import { Cluster, Redis } from 'ioredis';
 import { localNode } from '../../scripts/harness/processes/local-nodes.js';
 import { NodeProcess } from '../../scripts/harness/processes/node-process.js';
 import { connectedPeers, infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
-import { pause, waitUntil, within } from '../../scripts/harness/processes/wait.js';
+import { pause, waitUntil } from '../../scripts/harness/processes/wait.js';
 import { Primaries } from '../../scripts/verify/chaos/replica-digests.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
@@ -176,7 +176,7 @@ test.serial(
   },
 );
 
-test.serial('a member that is flushed while it runs alone on a new disk stops when its cluster appears', async (t) => {
+test.serial('a member that is flushed while it runs alone on a new disk is told how to rejoin', async (t) => {
   const cluster = await start(t, 1);
   const first = cluster.node(0);
   const { node, peerPort } = await cluster.startAlone();
@@ -185,11 +185,15 @@ test.serial('a member that is flushed while it runs alone on a new disk stops wh
   await first.ready(1, READY_MS);
   await Promise.all([first.kill(), node.kill()]);
   rmSync(dirOf(node), { recursive: true });
-  const ended = node.launch();
+  void node.launch();
   await node.ready(0, READY_MS);
   t.is(await sendCommand(node.port, 'FLUSHALL'), 'OK');
   void first.launch();
-  t.truthy(await within(ended, TIMEOUT_MS));
+  const advice = `that of node ${await sendCommand(node.port, 'CLUSTER', 'MYID')} was founded later`;
+  for (const each of [node, first])
+    await waitUntil('the refusal is logged', TIMEOUT_MS, async () => each.logTail(50).includes(advice) || 'not yet');
+  t.is(await connectedPeers(node.port), 0);
+  await node.kill();
   rmSync(dirOf(node), { recursive: true });
   await cluster.revive(1);
   await waitUntil(

@@ -54,7 +54,13 @@ export class GossipNode {
       this.#world(),
       store,
       { ...fullPlan, partitionCount: PARTITIONS },
-      { classes: CLASSES, contact: this.#contact, allowsNeighbours: () => true, storesOwnState: async () => false },
+      {
+        classes: CLASSES,
+        contact: this.#contact,
+        allowsNeighbours: () => true,
+        hasLineages: true,
+        storesOwnState: async () => false,
+      },
     );
     const membership = await this.net.timers.until(opening);
     this.membership = membership;

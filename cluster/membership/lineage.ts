@@ -1,0 +1,126 @@
+/**
+ * Tells a cluster from one that a member has founded after losing its disk (`README.md`). Nodes of different lineages
+ * get no link, unless one gives way in the handshake.
+ *
+ * ```
+ *   lineage   when it was founded, ms u48 big-endian | directory id of the founder (6)
+ *   claim     lineage (12) | start of the founders' id (8) | flags u8: 1 has state, 2 is alone, 4 is empty
+ * ```
+ *
+ * A starting node sends an empty claim, which suits every lineage, because it exchanges no state yet.
+ */
+import type { NodeId } from '../ring/ring.js';
+import type { LineageCheck } from '../wire/handshake.js';
+import { DIR_ID_BYTES } from './ownership.js';
+
+const TIME_BYTES = 6;
+export const LINEAGE_BYTES = TIME_BYTES + DIR_ID_BYTES;
+const FOUNDERS_BYTES = 8;
+const FLAGS_AT = LINEAGE_BYTES + FOUNDERS_BYTES;
+const FLAG = { hasState: 1, isAlone: 2, isEmpty: 4 } as const;
+
+/** The lineage of every cluster that was founded through `peers` or below protocol 17. It counts as the oldest. */
+export const COMMON_LINEAGE = '00'.repeat(LINEAGE_BYTES);
+
+/** What a node says about itself in a handshake. */
+export interface Claim {
+  /** In hex, so that an older lineage sorts first. */
+  readonly lineage: string;
+  readonly founders: Buffer;
+  /** Whether it has replicated state, such as a flush, that would override that of another cluster. */
+  readonly hasState: boolean;
+  readonly isAlone: boolean;
+  /** Whether it holds no keys. */
+  readonly isEmpty: boolean;
+}
+
+const EARLIER_RELEASE: Claim = {
+  lineage: COMMON_LINEAGE,
+  founders: Buffer.alloc(FOUNDERS_BYTES),
+  hasState: true,
+  isAlone: false,
+  isEmpty: false,
+};
+
+export function newLineage(nowMs: number, dirId: string): string {
+  const time = Math.max(0, Math.floor(nowMs)).toString(16);
+  return time.padStart(2 * TIME_BYTES, '0') + dirId;
+}
+
+/** Whether `own` takes the lineage of `other`. Never true in both directions. */
+export function givesWay(own: Claim, other: Claim): boolean {
+  if (own.hasState) return false;
+  const isNewer = own.lineage > other.lineage;
+  // A cluster with the same founders is a former or a later self. Being alone tells which, even with a wrong clock.
+  if (own.founders.compare(other.founders, 0, FOUNDERS_BYTES, 0, FOUNDERS_BYTES) === 0)
+    return own.isAlone === other.isAlone ? isNewer : own.isAlone;
+  return isFresh(own) && (isNewer || !isFresh(other));
+}
+
+function isFresh({ hasState, isAlone, isEmpty }: Claim): boolean {
+  return !hasState && isAlone && isEmpty;
+}
+
+export interface ClaimingNode {
+  claim(): Claim;
+  take(lineage: string): void;
+}
+
+export class Lineages implements LineageCheck {
+  /** Undefined while the node starts. */
+  #node: ClaimingNode | undefined;
+
+  attach(node: ClaimingNode): void {
+    this.#node = node;
+  }
+
+  announce(): Buffer {
+    return this.#node === undefined ? Buffer.alloc(0) : encodeClaim(this.#node.claim());
+  }
+
+  check(sent: Buffer, received: Buffer | undefined, self: NodeId, other: NodeId): string | undefined {
+    const [own, theirs] = [decodeClaim(sent), decodeClaim(received)];
+    if (this.#node === undefined || own === undefined || theirs === undefined) return undefined;
+    // The other side decides by the same two claims.
+    const agreed = givesWay(own, theirs) ? theirs.lineage : own.lineage;
+    if (agreed !== theirs.lineage && !givesWay(theirs, own))
+      return refusal(own.lineage > theirs.lineage ? self : other);
+    const current = this.#node.claim();
+    if (agreed === current.lineage) return undefined;
+    if (agreed !== theirs.lineage || !givesWay(current, theirs)) return 'a node has changed during the handshake';
+    this.#node.take(agreed);
+    return undefined;
+  }
+}
+
+function refusal(newer: NodeId): string {
+  return (
+    `the nodes are of different clusters: that of node ${newer} was founded later, by a node that ran alone. ` +
+    'A node that was used or flushed, or has a strict keyspace, needs an empty directory and seeds. ' +
+    'Stop all nodes of the cluster whose data you do not need, and start them that way'
+  );
+}
+
+function encodeClaim(claim: Claim): Buffer {
+  const flags =
+    (claim.hasState ? FLAG.hasState : 0) | (claim.isAlone ? FLAG.isAlone : 0) | (claim.isEmpty ? FLAG.isEmpty : 0);
+  return Buffer.concat([
+    Buffer.from(claim.lineage, 'hex'),
+    claim.founders.subarray(0, FOUNDERS_BYTES),
+    Buffer.of(flags),
+  ]);
+}
+
+/** Takes undefined for an earlier release, which sends no claim. Returns undefined for a starting node. */
+export function decodeClaim(bytes: Buffer | undefined): Claim | undefined {
+  if (bytes === undefined) return EARLIER_RELEASE;
+  if (bytes.length <= FLAGS_AT) return undefined;
+  const has = (flag: number): boolean => (bytes[FLAGS_AT] & flag) !== 0;
+  return {
+    lineage: bytes.toString('hex', 0, LINEAGE_BYTES),
+    founders: bytes.subarray(LINEAGE_BYTES, FLAGS_AT),
+    hasState: has(FLAG.hasState),
+    isAlone: has(FLAG.isAlone),
+    isEmpty: has(FLAG.isEmpty),
+  };
+}

@@ -1,0 +1,165 @@
+/** Members that have lost their disks may form a second cluster, which must not override the first. */
+import assert from 'node:assert';
+import test from 'ava';
+import type { MembershipPlan } from '../../../cluster/membership/plan.js';
+import { Scenario } from '../fixtures/scenario.js';
+import { ROW } from '../fixtures/small-cluster.js';
+import type { Machine } from '../world/machine.js';
+
+const SETTLED_MS = 8_000;
+
+type Origin = 'peers' | 'seeds';
+
+function planOf({ options: { membership } }: Machine): MembershipPlan {
+  assert('founders' in membership);
+  return membership;
+}
+
+function configure(machine: Machine, plan: Partial<MembershipPlan>): void {
+  machine.options = { ...machine.options, membership: { ...planOf(machine), ...plan } };
+}
+
+function seedsOf(...machines: readonly Machine[]): MembershipPlan['seeds'] {
+  return machines.map((machine) => ({ host: machine.host, port: planOf(machine).self.peerPort }));
+}
+
+async function start(scenario: Scenario, machine: Machine): Promise<void> {
+  machine.start();
+  await scenario.until('a start', () => machine.node !== undefined);
+}
+
+function restart(scenario: Scenario, machine: Machine): Promise<void> {
+  machine.crash('process');
+  return start(scenario, machine);
+}
+
+/** Three members with a key. They are all down, and the first two have lost their disks. The first has no peers. */
+async function afterLoss(origin: Origin, before?: (scenario: Scenario) => Promise<void>): Promise<Scenario> {
+  const scenario = await Scenario.begin([{ ...ROW, durability: 'log' }], origin === 'peers' ? 3 : 1, {
+    isElastic: true,
+  });
+  while (scenario.machines.length < 3) scenario.join();
+  await scenario.advance(SETTLED_MS);
+  await scenario.until('the joins', () => scenario.machines.every(({ node }) => node?.copies.own(3).length === 8));
+  await before?.(scenario);
+  const [first, second] = scenario.machines;
+  await scenario.run(first, 'set', 'key', 'value');
+  await scenario.advance(1_000);
+  for (const machine of scenario.machines) machine.crash('process');
+  for (const machine of [first, second]) machine.replaceDisk(undefined);
+  configure(first, { founders: [planOf(first).self] });
+  configure(second, { founders: [], seeds: seedsOf(first) });
+  await start(scenario, first);
+  return scenario;
+}
+
+/** Starts the survivor, and then the others on empty directories with it as their seed. Returns what they read. */
+async function recover(scenario: Scenario): Promise<readonly string[]> {
+  const [first, second, survivor, ...added] = scenario.machines;
+  await start(scenario, survivor);
+  await scenario.advance(SETTLED_MS);
+  for (const machine of [first, second, ...added]) machine.crash('process');
+  for (const machine of [first, second]) {
+    machine.replaceDisk(undefined);
+    configure(machine, { founders: [], seeds: seedsOf(survivor) });
+    await start(scenario, machine);
+  }
+  await scenario.advance(SETTLED_MS);
+  return scenario.read(first, 'key');
+}
+
+const CONTACTS: Record<string, (scenario: Scenario) => Promise<void>> = {
+  'a wiped member with it as its seed': (scenario) => start(scenario, scenario.node(2)),
+  'a wiped member with peers': (scenario) => {
+    configure(scenario.node(2), { founders: scenario.machines.map((each) => planOf(each).self), seeds: [] });
+    return start(scenario, scenario.node(2));
+  },
+  'a new node': (scenario) => {
+    const { cluster } = scenario.small;
+    const added = cluster.add({ seeds: [scenario.node(1)] });
+    configure(added, { seeds: seedsOf(scenario.node(1), scenario.node(3)) });
+    return start(scenario, added);
+  },
+  'a wiped member, and both restart': async (scenario) => {
+    await start(scenario, scenario.node(2));
+    await scenario.advance(SETTLED_MS);
+    for (const at of [1, 2]) await restart(scenario, scenario.node(at));
+  },
+};
+
+for (const origin of ['peers', 'seeds'] as const) {
+  for (const [name, contact] of Object.entries(CONTACTS)) {
+    test.serial(`a cluster from ${origin} ignores the flush of a wiped founder that has met ${name}`, async (t) => {
+      const scenario = await afterLoss(origin);
+      await scenario.flush(scenario.node(1));
+      await contact(scenario);
+      await scenario.advance(SETTLED_MS);
+      t.deepEqual(await recover(scenario), ['value']);
+    });
+  }
+}
+
+test.serial('a cluster ignores a flush of its wiped members after they have joined each other', async (t) => {
+  const scenario = await afterLoss('seeds');
+  await start(scenario, scenario.node(2));
+  await scenario.advance(SETTLED_MS);
+  await scenario.flush(scenario.node(2));
+  t.deepEqual(await recover(scenario), ['value']);
+});
+
+test.serial('a cluster ignores the flush of a wiped founder whose keys have kept it from rejoining', async (t) => {
+  const scenario = await afterLoss('peers');
+  const [first, , survivor] = scenario.machines;
+  await scenario.run(first, 'set', 'other', 'value');
+  await start(scenario, survivor);
+  await scenario.advance(SETTLED_MS);
+  await scenario.flush(first);
+  await restart(scenario, survivor);
+  t.deepEqual(await recover(scenario), ['value']);
+});
+
+test.serial('wiped members that have joined each other and have only keys return to a flushed cluster', async (t) => {
+  const scenario = await afterLoss('seeds', (each) => each.flush(each.node(1)));
+  const [first, second, survivor] = scenario.machines;
+  await scenario.run(first, 'set', 'other', 'value');
+  await start(scenario, second);
+  await scenario.advance(SETTLED_MS);
+  // The second node would get the flush from the first before it meets the survivor.
+  scenario.cut(second, survivor);
+  await start(scenario, survivor);
+  await scenario.advance(SETTLED_MS);
+  scenario.heal();
+  await restart(scenario, second);
+  await scenario.advance(SETTLED_MS);
+  t.true(survivor.node?.isReachable(second.id));
+  t.deepEqual(await scenario.readEverywhere('key'), ['value', 'value', 'value']);
+});
+
+test.serial(
+  'a single node that gains peers is one of their founders, also if it is flushed before they meet',
+  async (t) => {
+    const scenario = await afterLoss('peers');
+    const [first, second] = scenario.machines;
+    const founders = scenario.machines.map((each) => planOf(each).self);
+    for (const machine of [first, second]) configure(machine, { founders, seeds: [] });
+    await restart(scenario, first);
+    await scenario.flush(first);
+    await start(scenario, second);
+    await scenario.advance(SETTLED_MS);
+    t.true(second.node?.isReachable(first.id));
+  },
+);
+
+test.serial('the flush of a first node that is cut off from its cluster reaches the others later', async (t) => {
+  const scenario = await Scenario.begin([ROW], 1, { isElastic: true });
+  scenario.join();
+  await scenario.advance(SETTLED_MS);
+  const [first, second] = scenario.machines;
+  scenario.cutOff(first);
+  await scenario.advance(SETTLED_MS);
+  await scenario.flush(first);
+  await restart(scenario, first);
+  scenario.heal();
+  await scenario.advance(SETTLED_MS);
+  t.not(second.node?.databases.stamp, 0);
+});

@@ -1,0 +1,77 @@
+import test from 'ava';
+import { type Claim, COMMON_LINEAGE, givesWay, Lineages, newLineage } from '../../../../cluster/membership/lineage.js';
+import { DiallingHandshake, type HandshakeStep, ListeningHandshake } from '../../../../cluster/wire/handshake.js';
+import { HELLO } from '../../../../cluster/wire/messages.js';
+import { DIALLER, DIALLER_NONCE, LISTENER, LISTENER_NONCE } from '../wire/parties.js';
+
+const OLD = newLineage(999, 'ffffffffffff');
+const NEW = newLineage(1_800_000_000_000, '000000000000');
+const MEMBER: Claim = { lineage: OLD, founders: Buffer.alloc(20, 1), hasState: false, isAlone: false, isEmpty: false };
+const WIPED: Claim = { ...MEMBER, lineage: NEW, isAlone: true, isEmpty: true };
+
+function nodeWith(claim: Claim): { claim: Claim; readonly lineages: Lineages } {
+  const node = { claim, lineages: new Lineages() };
+  node.lineages.attach({
+    claim: () => node.claim,
+    take: (lineage) => {
+      node.claim = { ...node.claim, lineage };
+    },
+  });
+  return node;
+}
+
+/** Returns the last step. `meanwhile` runs after both sides have made their claims. */
+function shake(dialling: Lineages | undefined, listening: Lineages, meanwhile?: () => void): HandshakeStep {
+  const extension = Buffer.from('time');
+  const dialler = new DiallingHandshake({ ...DIALLER, extension, lineages: dialling }, DIALLER_NONCE, undefined);
+  const listener = new ListeningHandshake({ ...LISTENER, extension, lineages: listening }, LISTENER_NONCE);
+  meanwhile?.();
+  let step = listener.receive(HELLO, dialler.hello());
+  for (const side of [dialler, listener, dialler])
+    if (step.step !== 'refuse' && step.body !== undefined) step = side.receive(step.kind, step.body);
+  return step;
+}
+
+test('two nodes never both give way, and a node with state never does', (t) => {
+  const claimsOf = (lineage: string): Claim[] =>
+    Array.from({ length: 16 }, (_, bits) => ({
+      lineage,
+      founders: Buffer.alloc(20, bits >> 3),
+      hasState: (bits & 1) !== 0,
+      isAlone: (bits & 2) !== 0,
+      isEmpty: (bits & 4) !== 0,
+    }));
+  for (const older of claimsOf(OLD))
+    for (const newer of claimsOf(NEW)) {
+      const yielding = [givesWay(older, newer) && older, givesWay(newer, older) && newer].filter((each) => !!each);
+      t.true(yielding.length <= 1 && yielding.every(({ hasState }) => !hasState));
+    }
+});
+
+test('a cluster does not give way to a wiped founder whose clock is behind', (t) => {
+  t.false(givesWay({ ...MEMBER, lineage: NEW }, { ...WIPED, lineage: OLD, hasState: true }));
+});
+
+test('a wiped founder takes the lineage of its cluster, at either end of the link', (t) => {
+  for (const dials of [true, false]) {
+    const [member, wiped] = [nodeWith(MEMBER), nodeWith(WIPED)];
+    const step = dials ? shake(wiped.lineages, member.lineages) : shake(member.lineages, wiped.lineages);
+    t.like(step, { step: 'ready', extension: Buffer.from('time') });
+    t.deepEqual([member.claim.lineage, wiped.claim.lineage], [OLD, OLD]);
+  }
+});
+
+test('a node that is flushed during the handshake does not give way', (t) => {
+  const wiped = nodeWith(WIPED);
+  const step = shake(nodeWith(MEMBER).lineages, wiped.lineages, () => {
+    wiped.claim = { ...WIPED, hasState: true };
+  });
+  t.deepEqual([step.step, wiped.claim.lineage], ['refuse', NEW]);
+});
+
+test('an earlier release has the common lineage, and a starting node suits any', (t) => {
+  const flushed = { ...WIPED, hasState: true };
+  t.is(shake(undefined, nodeWith({ ...flushed, lineage: COMMON_LINEAGE }).lineages).step, 'ready');
+  t.like(shake(undefined, nodeWith(flushed).lineages), { step: 'refuse', reason: 'cluster' });
+  t.is(shake(new Lineages(), nodeWith(flushed).lineages).step, 'ready');
+});
