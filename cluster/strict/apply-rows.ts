@@ -2,6 +2,7 @@
 
 import { addTo } from '../bytes/add-to.js';
 import type { FinalRow } from '../quorum/write-all.js';
+import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import {
   Agreements,
@@ -65,9 +66,10 @@ export async function applyInherited(
   node: StrictNode,
   configs: ByGroup<EpochConfig>,
   { id, rows }: PreparedWrite,
+  isObsolete: (row: Address) => boolean,
 ): Promise<boolean> {
   const hasConfig = ({ address }: FinalRow): boolean => configs.has(groupOf(node, address));
-  const regrouped = rows.filter((row) => !hasConfig(row));
+  const regrouped = rows.filter((row) => !hasConfig(row) && !isObsolete(row.address));
   if (regrouped.length > 0 && !(await applyRegrouped(node, configs, regrouped))) return false;
   return applyRows(node, configs, { prepare: id, transaction: 0, rows: rows.filter(hasConfig) });
 }

@@ -13,6 +13,7 @@ import { COMMITTED_KEPT_US, POLL_MS } from './limits.js';
 import { queryOutcome } from './outcome.js';
 import { type ByGroup, type GroupOutcome, OUTCOME } from './queries.js';
 import { hasPrimaryMajority, leaderOfGroup, type StrictNode } from './strict-node.js';
+import type { Transition } from './transition.js';
 import type { Voting } from './voting.js';
 
 export interface OwnEpoch extends Epoch {
@@ -33,7 +34,7 @@ export class Epochs {
   constructor(
     private readonly node: StrictNode,
     private readonly voting: Voting,
-    private readonly bootstrap: Bootstrap,
+    private readonly transition: Bootstrap & Pick<Transition, 'isObsolete'>,
   ) {
     node.rpc.on(node.queries.fate, (prepare) => this.#outcomes(prepare));
   }
@@ -103,7 +104,7 @@ export class Epochs {
     // Skip groups without a reachable majority. A futile promise would only lock a voter out of the epoch that the
     // others use.
     const viable = new Map([...requests].filter(([group]) => hasPrimaryMajority(node, group, node.rpc.isReachable)));
-    const epochs = await beginEpoch(node, this.bootstrap, viable);
+    const epochs = await beginEpoch(node, this.transition, viable);
     const floor = node.hybridClock.next();
     for (const group of requests.keys()) {
       const epoch = epochs.get(group);
@@ -140,10 +141,12 @@ export class Epochs {
     const { id } = prepare;
     if (this.#resolving.has(id)) return;
     this.#resolving.add(id);
+    const isObsolete = (row: Address): boolean => this.transition.isObsolete(prepare, row);
     while ([...prepare.epochs.keys()].some((group) => this.#own.get(group)?.open.has(id))) {
       const { outcome, outcomes } = await queryOutcome(node, prepare);
       const config = new Map(Array.from(outcomes, ([group, report]) => [group, report.config]));
-      const isOver = outcome === OUTCOME.open ? await applyInherited(node, config, prepare) : outcome !== undefined;
+      const isOver =
+        outcome === OUTCOME.open ? await applyInherited(node, config, prepare, isObsolete) : outcome !== undefined;
       if (isOver) this.#close(prepare, outcome === OUTCOME.open || outcome === OUTCOME.committed);
       else if (!(await node.pause.sleep(POLL_MS))) break;
     }

@@ -13,7 +13,7 @@ import type { NodeId } from '../ring/ring.js';
 import type { Peer } from '../wire/peer.js';
 import type { Bootstrap } from './begin-epoch.js';
 import type { StrictRows } from './disk.js';
-import type { PreparedWrite } from './epoch-config.js';
+import { counterIn, type PreparedWrite, strictGroup } from './epoch-config.js';
 import { POLL_MS, TRANSITION_POLL_MS } from './limits.js';
 import type { TransitionStatus } from './queries.js';
 import {
@@ -109,16 +109,32 @@ export class Transition implements Bootstrap {
    * N or stops being strict.
    */
   get hasFormerWrites(): boolean {
-    const { before, wanted } = this.#rules;
-    const inForce = this.isAgreed ? [wanted] : [wanted, ...before];
+    const { wanted } = this.#rules;
+    const inForce = this.#inForce;
     const hadOtherN = (key: string): boolean =>
       inForce.some((prefixes) => ![0, this.node.keyspaces.of(key).n].includes(nOfKey(prefixes, key)));
     // Writes go on until the keys stop being strict, but only those from before the start lack a coordinator.
     const isEnding = (key: string): boolean => nOfKey(wanted, key) > 0 && nOfKey(this.#configured, key) === 0;
     return this.parts.prepares().some((prepare) => {
-      const keys = prepare.rows.map(({ address }) => ownerKey(address));
+      const keys = prepare.rows.flatMap(({ address }) => (this.isObsolete(prepare, address) ? [] : ownerKey(address)));
       return keys.some(hadOtherN) || (this.#reloaded.has(prepare) && keys.some(isEnding));
     });
+  }
+
+  /**
+   * Whether the row's key has left the write's group without waiting for the write, as after a reset or in release
+   * 1.2.0. Clients may have deleted the key since.
+   */
+  isObsolete({ id, epochs }: PreparedWrite, row: Address): boolean {
+    const isInGroup = (prefixes: Prefixes): boolean =>
+      epochs.has(strictGroup(row.partition, nOfKey(prefixes, ownerKey(row))));
+    // Rules that are older than the write may be outdated, as at a node that has lost its disk.
+    return this.#rules.id > counterIn(id) && !this.#inForce.some(isInGroup);
+  }
+
+  get #inForce(): Prefixes[] {
+    const { before, wanted } = this.#rules;
+    return this.isAgreed ? [wanted] : [wanted, ...before];
   }
 
   /** HOT PATH. Whether the key is strict or becoming strict, and so must not be served with eventual consistency. */

@@ -5,7 +5,7 @@ import { isFailure } from '../fixtures/reply-text.js';
 import type { Scenario } from '../fixtures/scenario.js';
 import { ROW } from '../fixtures/small-cluster.js';
 import type { Machine } from '../world/machine.js';
-import { deliverAll, deliverOnlyTo, settle, strictScenario } from './strict-setup.js';
+import { deliverAll, deliverOnlyTo, refuse, settle, strictScenario } from './strict-setup.js';
 
 const KEYS = Array.from({ length: 8 }, (_, at) => `k:${at}`);
 const ANSWERED_MS_MAX = 30_000;
@@ -116,4 +116,26 @@ test.serial('a reset ends the wait for a write whose former voters have lost the
   const { node } = scenario.node(1);
   t.is(node && (await scenario.waitFor(node.strict.reset())), undefined);
   t.is(await answerOf(scenario, 'SET', 'k:1', 'v'), '+OK');
+
+  restart(scenario.machines, [row('k:', 2, false), PLAIN]);
+  await scenario.until('the end of strict mode', () =>
+    scenario.machines.every((each) => each.node?.strict.isOn === false),
+  );
+});
+
+test.serial('a prepared write is dropped if its key was served under the new N without it', async (t) => {
+  t.teardown(deliverAll);
+  const scenario = await strictScenario({ nodes: 3, rows: [row('', 3)], isElastic: true });
+  deliverOnlyTo([], 'apply');
+  await scenario.run(scenario.node(1), 'SET', 'k', 'stale');
+  restart(scenario.machines, [row('', 2)]);
+  // Release 1.2.0 did not wait for such a write either.
+  refuse('fate');
+  await scenario.advance(3_000);
+  const { node } = scenario.node(1);
+  t.is(node && (await scenario.waitFor(node.strict.reset())), undefined);
+  t.is(await answerOf(scenario, 'DEL', 'k'), ':0');
+  deliverAll();
+  await settle(scenario);
+  t.is(await answerOf(scenario, 'EXISTS', 'k'), ':0');
 });
