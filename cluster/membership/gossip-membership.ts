@@ -115,8 +115,10 @@ export class GossipMembership implements ElasticMembership {
 
   /** The membership's part of this node's claim. */
   origin(): Pick<Claim, 'lineage' | 'founders' | 'isAlone'> {
-    const { events, foundersId } = this.own.view.history;
-    return { lineage: this.own.lineage, founders: foundersId, isAlone: isAlone(events, this.self.id) };
+    const { own, self } = this;
+    const { events, foundersId } = own.view.history;
+    // A node that has adopted the log has this lineage too, and would be left behind with it.
+    return { lineage: own.lineage, founders: foundersId, isAlone: isAlone(events, self.id) && !own.isOffered() };
   }
 
   takeLineage(lineage: string): void {

@@ -131,7 +131,7 @@ export class LocalMembership implements GossipParty {
       isAlone(view.history.events, self.id) &&
       !(await this.#rows.holdsKeys()) &&
       !this.hasOwnState() &&
-      !this.#isOffered();
+      !this.isOffered();
     const { scheme, isTentative } = foundingSchemeOf(view);
     const mustGiveWay = scheme === 'neighbours' && !this.#allowsNeighbours();
     return { id: self.id, flags: { isFresh, scheme, isTentative: isTentative || mustGiveWay }, view };
@@ -155,6 +155,11 @@ export class LocalMembership implements GossipParty {
     if (this.#isAdopting || view !== this.#view) return NOT_NEW;
     this.#offeredUs = this.world.clock.monotonicUs();
     return undefined;
+  }
+
+  /** Whether another node may have adopted the log, and have yet to join. */
+  isOffered(): boolean {
+    return this.#offeredUs !== undefined && this.world.clock.monotonicUs() - this.#offeredUs < ADOPTION_HOLD_MS * 1000;
   }
 
   refused(from: GossipPeer, reason: string): void {
@@ -201,7 +206,7 @@ export class LocalMembership implements GossipParty {
         return 'the received membership log lacks the founders of the cluster';
       const { self, view: before } = this;
       // A concurrent exchange may already have adopted or offered a log.
-      if (!(await this.side()).flags.isFresh || this.#isOffered()) return NOT_NEW;
+      if (!(await this.side()).flags.isFresh || this.isOffered()) return NOT_NEW;
       this.#isAdopting = true;
       const view = new ClusterView(before.partitionCount, events, flags.scheme);
       const others = this.#readOwnerships(delta.ownerships, from).filter(({ node }) => node !== self.id);
@@ -322,10 +327,6 @@ export class LocalMembership implements GossipParty {
     const own = this.#view.ownerships.get(received.node);
     if (own?.kind === 'declared') return own.version < versionOf(received).version;
     return own?.kind !== 'presumed' || received.kind !== 'presumed' || own.dirId !== received.dirId;
-  }
-
-  #isOffered(): boolean {
-    return this.#offeredUs !== undefined && this.world.clock.monotonicUs() - this.#offeredUs < ADOPTION_HOLD_MS * 1000;
   }
 
   /** Builds a declaration that this node holds no partitions, with a version above `after`. */

@@ -1,6 +1,7 @@
 /** Members that have lost their disks may form a second cluster, which must not override the first. */
 import assert from 'node:assert';
 import test from 'ava';
+import { isElastic } from '../../../cluster/membership/membership.js';
 import type { MembershipPlan } from '../../../cluster/membership/plan.js';
 import { Scenario } from '../fixtures/scenario.js';
 import { ROW } from '../fixtures/small-cluster.js';
@@ -149,6 +150,35 @@ test.serial(
     t.true(second.node?.isReachable(first.id));
   },
 );
+
+for (const flushes of [false, true]) {
+  test.serial(
+    `new nodes form one cluster if the last to start meets the others${flushes ? ', and is flushed' : ''}`,
+    async (t) => {
+      const scenario = await Scenario.begin([ROW], 3, { isElastic: true });
+      // The others adopt the log of the lowest id, which here has the newest lineage.
+      const machines = scenario.machines.toSorted((a, b) => (a.id < b.id ? 1 : -1));
+      for (const machine of machines) machine.crash('process');
+      for (const machine of machines) {
+        machine.replaceDisk(undefined);
+        configure(machine, { founders: [planOf(machine).self] });
+        await start(scenario, machine);
+        await scenario.advance(100);
+      }
+      const [first, second, last] = machines;
+      const membership = last.node?.membership;
+      assert(membership !== undefined && isElastic(membership));
+      for (const other of [second, first]) t.is(await scenario.waitFor(membership.meet(planOf(other).self)), undefined);
+      if (flushes) await scenario.flush(last);
+      await scenario.advance(SETTLED_MS);
+      t.deepEqual(
+        machines.map(({ node }) => node?.membership.members().length),
+        [3, 3, 3],
+      );
+      t.true(scenario.small.cluster.isFullyConnected());
+    },
+  );
+}
 
 test.serial('the flush of a first node that is cut off from its cluster reaches the others later', async (t) => {
   const scenario = await Scenario.begin([ROW], 1, { isElastic: true });
