@@ -38,6 +38,14 @@ const WRITES: readonly ((key: string) => readonly [before: Command, write: Comma
     ['SADD', key, 'b'],
   ],
   (key) => [
+    ['SADD', key, 'a'],
+    ['SMOVE', key, `${key}:target`, 'a'],
+  ],
+  (key) => [
+    ['XGROUP', 'CREATE', key, 'g', '$', 'MKSTREAM'],
+    ['XGROUP', 'DESTROY', key, 'g'],
+  ],
+  (key) => [
     ['PFADD', key, 'a'],
     ['PFADD', key, 'b'],
   ],

@@ -127,6 +127,7 @@ const RUNS: ReadonlyMap<string, Run> = new Map([
 /** The internal call `xgroup key subcommand group …`, with the key moved first. */
 const onGroup: KeyFunction<Stream> = {
   type: STREAM,
+  isWrite: true,
   run(stream, call) {
     const [, , name, group] = call.args.map((word) => word.toString('latin1'));
     return RUNS.get(name?.toLowerCase() ?? '')?.(stream, group ?? '', call);
