@@ -30,7 +30,8 @@ export function assembleMembership(
     claim: () => ({
       ...gossip.origin(),
       hasState: shared.isOverriding(),
-      isEmpty: isEmpty(services) ?? base.isFirstStart,
+      // A node that has adopted the log has this lineage too, and would be left behind with it.
+      isEmpty: (isEmpty(services) ?? base.isFirstStart) && !gossip.isOffered(),
     }),
     take: (lineage) => gossip.takeLineage(lineage),
   });

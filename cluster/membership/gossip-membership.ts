@@ -115,10 +115,13 @@ export class GossipMembership implements ElasticMembership {
 
   /** The membership's part of this node's claim. */
   origin(): Pick<Claim, 'lineage' | 'founders' | 'isAlone'> {
-    const { own, self } = this;
-    const { events, foundersId } = own.view.history;
-    // A node that has adopted the log has this lineage too, and would be left behind with it.
-    return { lineage: own.lineage, founders: foundersId, isAlone: isAlone(events, self.id) && !own.isOffered() };
+    const { events, foundersId } = this.own.view.history;
+    return { lineage: this.own.lineage, founders: foundersId, isAlone: isAlone(events, this.self.id) };
+  }
+
+  /** See `LocalMembership.isOffered`. */
+  isOffered(): boolean {
+    return this.own.isOffered();
   }
 
   takeLineage(lineage: string): void {

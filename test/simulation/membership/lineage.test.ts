@@ -1,6 +1,7 @@
 /** Members that have lost their disks may form a second cluster, which must not override the first. */
 import assert from 'node:assert';
 import test from 'ava';
+import { GossipMembership } from '../../../cluster/membership/gossip-membership.js';
 import { isElastic } from '../../../cluster/membership/membership.js';
 import type { MembershipPlan } from '../../../cluster/membership/plan.js';
 import { Scenario } from '../fixtures/scenario.js';
@@ -118,6 +119,27 @@ test.serial('a cluster ignores the flush of a wiped founder whose keys have kept
   await restart(scenario, survivor);
   t.deepEqual(await recover(scenario), ['value']);
 });
+
+test.serial(
+  'a cluster ignores the flush of a wiped founder with a wrong clock that a node began to join',
+  async (t) => {
+    const scenario = await afterLoss('seeds');
+    const [first, second] = scenario.machines;
+    first.crash('process');
+    first.replaceDisk(undefined);
+    first.skewMs = -3_600_000;
+    await start(scenario, first);
+    first.skewMs = 0;
+    await restart(scenario, first);
+    await scenario.flush(first);
+    const membership = first.node?.membership;
+    assert(membership instanceof GossipMembership);
+    second.start();
+    await scenario.until('the offer', () => membership.isOffered());
+    second.crash('process');
+    t.deepEqual(await recover(scenario), ['value']);
+  },
+);
 
 test.serial('wiped members that have joined each other and have only keys return to a flushed cluster', async (t) => {
   const scenario = await afterLoss('seeds', (each) => each.flush(each.node(1)));
