@@ -2,7 +2,8 @@ import test from 'ava';
 import { nodeStart } from '../../scripts/harness/processes/node-start.js';
 import { runProgram } from './processes.js';
 
-const ENTRIES = 200_000;
+/** Enough to dwarf the growth of V8's own heap, which the RSS includes. */
+const ENTRIES = 1_000_000;
 /** A script that prints the RSS growth per byte of cache entries. */
 const FILL = `
   const { EntryTable } = await import(process.argv[1]);
