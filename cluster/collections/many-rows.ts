@@ -192,7 +192,7 @@ export class ManyRows extends LiveValue {
     return changed.size === 0 ? 'current' : 'more';
   }
 
-  /** A node that had not heard of a flush may have rewritten the element's row. */
+  /** A node that missed a flush may have rewritten the element's row. */
   #unlessFlushed(element: Element | undefined): Element | undefined {
     return element !== undefined && element.dot.counter > this.flushedUpTo ? element : undefined;
   }

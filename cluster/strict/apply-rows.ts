@@ -75,7 +75,7 @@ export async function applyInherited(
 }
 
 /**
- * The rows need a majority of their former voters, which other nodes may still read, and all their present replicas,
+ * The rows need a majority of their former voters, which other nodes may still read, and all their current replicas,
  * which may have no voters yet.
  */
 async function applyRegrouped(

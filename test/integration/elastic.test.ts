@@ -176,7 +176,7 @@ test.serial(
   },
 );
 
-test.serial('a member that is flushed while it runs alone on a new disk is told how to rejoin', async (t) => {
+test.serial('a member that is flushed while it runs alone on a new disk logs how to rejoin', async (t) => {
   const cluster = await start(t, 1);
   const first = cluster.node(0);
   const { node, peerPort } = await cluster.startAlone();

@@ -204,8 +204,8 @@ export class Ledger {
   }
 
   /**
-   * Finds the dot of an answered deletion or expiry whose object was too large for the reply: the first write of the
-   * request's time that `matches`. Concurrent requests with the same effect cannot be told apart.
+   * Finds the dot of an answered deletion or expiry whose object was too large for the reply: the first write since
+   * the request was sent that `matches`. Concurrent requests with the same effect are indistinguishable.
    */
   dotDuring(id: number, key: string, matches: (sibling: Sibling) => boolean): DotName | undefined {
     const sentAt = this.#sentAt.get(id) ?? this.#order;

@@ -1,4 +1,4 @@
-/** A site that has not heard of a flush rewrites rows of a large collection. Their flushed elements stay deleted. */
+/** A site that has missed a flush rewrites rows of a large collection. Their flushed elements stay deleted. */
 import test from 'ava';
 import { type Address, isElement } from '../../../cluster/ring/address.js';
 import type { Scenario } from '../fixtures/scenario.js';
