@@ -51,10 +51,12 @@ export function newLineage(nowMs: number, dirId: string): string {
 export function givesWay(own: Claim, other: Claim): boolean {
   if (own.hasState) return false;
   const isNewer = own.lineage > other.lineage;
+  if (own.founders.compare(other.founders, 0, FOUNDERS_BYTES, 0, FOUNDERS_BYTES) !== 0)
+    return isFresh(own) && (isNewer || !isFresh(other));
   // A cluster with the same founders is a former or a later self. Being alone tells which, even with a wrong clock.
-  if (own.founders.compare(other.founders, 0, FOUNDERS_BYTES, 0, FOUNDERS_BYTES) === 0)
-    return own.isAlone === other.isAlone ? isNewer : own.isAlone;
-  return isFresh(own) && (isNewer || !isFresh(other));
+  if (own.isAlone !== other.isAlone) return own.isAlone;
+  // Only the clocks tell now, and a wrong one must not cost any keys.
+  return isNewer && (own.isEmpty || !other.hasState);
 }
 
 function isFresh({ hasState, isAlone, isEmpty }: Claim): boolean {

@@ -2,6 +2,7 @@
 import assert from 'node:assert';
 import test from 'ava';
 import { GossipMembership } from '../../../cluster/membership/gossip-membership.js';
+import { ADOPTION_HOLD_MS } from '../../../cluster/membership/limits.js';
 import { isElastic } from '../../../cluster/membership/membership.js';
 import type { MembershipPlan } from '../../../cluster/membership/plan.js';
 import { Scenario } from '../fixtures/scenario.js';
@@ -15,6 +16,11 @@ type Origin = 'peers' | 'seeds';
 function planOf({ options: { membership } }: Machine): MembershipPlan {
   assert('founders' in membership);
   return membership;
+}
+
+function gossipOf({ node }: Machine): GossipMembership {
+  assert(node?.membership instanceof GossipMembership);
+  return node.membership;
 }
 
 function configure(machine: Machine, plan: Partial<MembershipPlan>): void {
@@ -120,20 +126,26 @@ test.serial('a cluster ignores the flush of a wiped founder whose keys have kept
   t.deepEqual(await recover(scenario), ['value']);
 });
 
+/** The first node has founded its cluster again with a clock that was an hour behind, and was flushed. */
+async function afterWrongClock(): Promise<Scenario> {
+  const scenario = await afterLoss('seeds');
+  const [first] = scenario.machines;
+  first.crash('process');
+  first.replaceDisk(undefined);
+  first.skewMs = -3_600_000;
+  await start(scenario, first);
+  first.skewMs = 0;
+  await restart(scenario, first);
+  await scenario.flush(first);
+  return scenario;
+}
+
 test.serial(
   'a cluster ignores the flush of a wiped founder with a wrong clock that a node began to join',
   async (t) => {
-    const scenario = await afterLoss('seeds');
+    const scenario = await afterWrongClock();
     const [first, second] = scenario.machines;
-    first.crash('process');
-    first.replaceDisk(undefined);
-    first.skewMs = -3_600_000;
-    await start(scenario, first);
-    first.skewMs = 0;
-    await restart(scenario, first);
-    await scenario.flush(first);
-    const membership = first.node?.membership;
-    assert(membership instanceof GossipMembership);
+    const membership = gossipOf(first);
     second.start();
     await scenario.until('the offer', () => membership.isOffered());
     second.crash('process');
@@ -141,12 +153,18 @@ test.serial(
   },
 );
 
-test.serial('wiped members that have joined each other and have only keys return to a flushed cluster', async (t) => {
-  const scenario = await afterLoss('seeds', (each) => each.flush(each.node(1)));
-  const [first, second, survivor] = scenario.machines;
-  await scenario.run(first, 'set', 'other', 'value');
-  await start(scenario, second);
+test.serial('a cluster ignores the flush of a wiped founder with a wrong clock that a node has joined', async (t) => {
+  const scenario = await afterWrongClock();
+  await start(scenario, scenario.node(2));
   await scenario.advance(SETTLED_MS);
+  t.deepEqual(await recover(scenario), ['value']);
+});
+
+test.serial('wiped members that have joined each other and have no keys return to a flushed cluster', async (t) => {
+  const scenario = await afterLoss('seeds', (each) => each.flush(each.node(1)));
+  const [, second, survivor] = scenario.machines;
+  await start(scenario, second);
+  await scenario.advance(ADOPTION_HOLD_MS + SETTLED_MS);
   // The second node would get the flush from the first before it meets the survivor.
   scenario.cut(second, survivor);
   await start(scenario, survivor);

@@ -32,20 +32,32 @@ function shake(dialling: Lineages | undefined, listening: Lineages, meanwhile?: 
   return step;
 }
 
+function claimsOf(lineage: string): Claim[] {
+  return Array.from({ length: 16 }, (_, bits) => ({
+    lineage,
+    founders: Buffer.alloc(20, bits >> 3),
+    hasState: (bits & 1) !== 0,
+    isAlone: (bits & 2) !== 0,
+    isEmpty: (bits & 4) !== 0,
+  }));
+}
+
 test('two nodes never both give way, and a node with state never does', (t) => {
-  const claimsOf = (lineage: string): Claim[] =>
-    Array.from({ length: 16 }, (_, bits) => ({
-      lineage,
-      founders: Buffer.alloc(20, bits >> 3),
-      hasState: (bits & 1) !== 0,
-      isAlone: (bits & 2) !== 0,
-      isEmpty: (bits & 4) !== 0,
-    }));
   for (const older of claimsOf(OLD))
     for (const newer of claimsOf(NEW)) {
       const yielding = [givesWay(older, newer) && older, givesWay(newer, older) && newer].filter((each) => !!each);
       t.true(yielding.length <= 1 && yielding.every(({ hasState }) => !hasState));
     }
+});
+
+test('a node with keys gives way to state only as the lone founder of that cluster, whatever the clocks say', (t) => {
+  for (const [ours, theirs] of [
+    [OLD, NEW],
+    [NEW, OLD],
+  ])
+    for (const own of claimsOf(ours).filter(({ isEmpty, hasState }) => !isEmpty && !hasState))
+      for (const other of claimsOf(theirs).filter(({ hasState }) => hasState))
+        t.is(givesWay(own, other), own.isAlone && !other.isAlone && own.founders.equals(other.founders));
 });
 
 test('a cluster does not give way to a wiped founder whose clock is behind', (t) => {
