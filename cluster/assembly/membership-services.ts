@@ -34,6 +34,7 @@ export function assembleMembership(
       isEmpty: (isEmpty(services) ?? base.isFirstStart) && !gossip.isOffered(),
     }),
     take: (lineage) => gossip.takeLineage(lineage),
+    knows: (id) => gossip.nodes().some((node) => node.id === id),
   });
   const links = gossipLinks(peers, () => identity.actor, queryOrRelay.bind(undefined, services.leaders));
   const rounds = gossip.gossipTask(links, upgrade, () => servesStrictKeys(strict, keyspaces));

@@ -19,7 +19,7 @@ const FOUNDERS_BYTES = 8;
 const FLAGS_AT = LINEAGE_BYTES + FOUNDERS_BYTES;
 const FLAG = { hasState: 1, isAlone: 2, isEmpty: 4 } as const;
 
-/** The lineage of every cluster that was founded through `peers` or below protocol 17. It counts as the oldest. */
+/** The lineage of every cluster that was founded through `peers` or by an earlier release. It counts as the oldest. */
 export const COMMON_LINEAGE = '00'.repeat(LINEAGE_BYTES);
 
 /** What a node says about itself in a handshake. */
@@ -50,6 +50,8 @@ export function newLineage(nowMs: number, dirId: string): string {
 /** Whether `own` takes the lineage of `other`. Never true in both directions. */
 export function givesWay(own: Claim, other: Claim): boolean {
   if (own.hasState) return false;
+  // An earlier release cannot give way, and does not say whether it is a former cluster or wants to join.
+  if (other === EARLIER_RELEASE) return true;
   const isNewer = own.lineage > other.lineage;
   if (own.founders.compare(other.founders, 0, FOUNDERS_BYTES, 0, FOUNDERS_BYTES) !== 0)
     return isFresh(own) && (isNewer || !isFresh(other));
@@ -66,6 +68,8 @@ function isFresh({ hasState, isAlone, isEmpty }: Claim): boolean {
 export interface ClaimingNode {
   claim(): Claim;
   take(lineage: string): void;
+  /** Whether the membership log has this node. */
+  knows(id: NodeId): boolean;
 }
 
 export class Lineages implements LineageCheck {
@@ -83,6 +87,8 @@ export class Lineages implements LineageCheck {
   check(sent: Buffer, received: Buffer | undefined, self: NodeId, other: NodeId): string | undefined {
     const [own, theirs] = [decodeClaim(sent), decodeClaim(received)];
     if (this.#node === undefined || own === undefined || theirs === undefined) return undefined;
+    // A downgraded member still has the lineage on its disk.
+    if (theirs === EARLIER_RELEASE && this.#node.knows(other)) return undefined;
     // The other side decides by the same two claims.
     const agreed = givesWay(own, theirs) ? theirs.lineage : own.lineage;
     if (agreed !== theirs.lineage && !givesWay(theirs, own))

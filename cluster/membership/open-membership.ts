@@ -38,7 +38,7 @@ export interface MembershipDependencies {
   readonly contact: Contact;
   /** False while the cluster is known to admit nodes that lack neighbour placement. */
   readonly allowsNeighbours: () => boolean;
-  /** False if nodes of an earlier release may join, which know no lineages. */
+  /** Whether a single node from an earlier release gets a lineage. False while nodes of that release may join it. */
   readonly hasLineages: boolean;
   /** Whether the directory has replicated state, such as a flush, that would override that of a cluster. */
   readonly storesOwnState: () => Promise<boolean>;
@@ -172,12 +172,12 @@ async function loadInitialState(
   if (isNew) view.ownerships.merge(presumed);
   const founding = foundingSchemeOf(view);
   // Several founders cannot agree on a lineage of their own before they have met.
-  const lineage = plan.founders.length > 1 ? COMMON_LINEAGE : undefined;
+  const lineage = isAlone(events, id) ? newLineage(world.clock.nowMs(), dirId) : COMMON_LINEAGE;
   await rows.write(
     {
       removed: stored.events,
       ...directory,
-      ...(lineage && { lineage }),
+      lineage,
       founding,
       events,
       ownerships: isNew ? [presumed] : [],

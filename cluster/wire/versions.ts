@@ -68,7 +68,7 @@ export const FEATURE_VERSIONS = {
   extendedTypes: 17,
   /** Nodes store the definitions of search indexes, and answer searches. */
   search: 17,
-  /** A node that founds a cluster alone gives it a lineage, which keeps nodes of earlier releases out. */
+  /** A single node from an earlier release gets a lineage, which can keep nodes of that release out. */
   lineages: 17,
 } as const;
 

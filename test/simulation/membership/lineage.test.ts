@@ -42,9 +42,14 @@ function restart(scenario: Scenario, machine: Machine): Promise<void> {
 }
 
 /** Three members with a key. They are all down, and the first two have lost their disks. The first has no peers. */
-async function afterLoss(origin: Origin, before?: (scenario: Scenario) => Promise<void>): Promise<Scenario> {
+async function afterLoss(
+  origin: Origin,
+  before?: (scenario: Scenario) => Promise<void>,
+  options: { protocolVersionMax?: number } = {},
+): Promise<Scenario> {
   const scenario = await Scenario.begin([{ ...ROW, durability: 'log' }], origin === 'peers' ? 3 : 1, {
     isElastic: true,
+    ...options,
   });
   while (scenario.machines.length < 3) scenario.join();
   await scenario.advance(SETTLED_MS);
@@ -105,6 +110,12 @@ for (const origin of ['peers', 'seeds'] as const) {
       t.deepEqual(await recover(scenario), ['value']);
     });
   }
+
+  test.serial(`a cluster from ${origin} ignores the flush of a wiped founder during an upgrade`, async (t) => {
+    const scenario = await afterLoss(origin, undefined, { protocolVersionMax: 16 });
+    await scenario.flush(scenario.node(1));
+    t.deepEqual(await recover(scenario), ['value']);
+  });
 }
 
 test.serial('a cluster ignores a flush of its wiped members after they have joined each other', async (t) => {

@@ -9,10 +9,11 @@ const NEW = newLineage(1_800_000_000_000, '000000000000');
 const MEMBER: Claim = { lineage: OLD, founders: Buffer.alloc(20, 1), hasState: false, isAlone: false, isEmpty: false };
 const WIPED: Claim = { ...MEMBER, lineage: NEW, isAlone: true, isEmpty: true };
 
-function nodeWith(claim: Claim): { claim: Claim; readonly lineages: Lineages } {
+function nodeWith(claim: Claim, knowsPeer = false): { claim: Claim; readonly lineages: Lineages } {
   const node = { claim, lineages: new Lineages() };
   node.lineages.attach({
     claim: () => node.claim,
+    knows: () => knowsPeer,
     take: (lineage) => {
       node.claim = { ...node.claim, lineage };
     },
@@ -86,4 +87,16 @@ test('an earlier release has the common lineage, and a starting node suits any',
   t.is(shake(undefined, nodeWith({ ...flushed, lineage: COMMON_LINEAGE }).lineages).step, 'ready');
   t.like(shake(undefined, nodeWith(flushed).lineages), { step: 'refuse', reason: 'cluster' });
   t.is(shake(new Lineages(), nodeWith(flushed).lineages).step, 'ready');
+});
+
+test('a node with keys but no state takes the common lineage from an unknown node of an earlier release', (t) => {
+  const node = nodeWith({ ...WIPED, isEmpty: false });
+  t.deepEqual([shake(undefined, node.lineages).step, node.claim.lineage], ['ready', COMMON_LINEAGE]);
+});
+
+test('a cluster keeps its lineage and its link to a member that is downgraded', (t) => {
+  for (const hasState of [false, true]) {
+    const node = nodeWith({ ...MEMBER, hasState }, true);
+    t.deepEqual([shake(undefined, node.lineages).step, node.claim.lineage], ['ready', OLD]);
+  }
 });
