@@ -30,8 +30,7 @@ export function assembleMembership(
     claim: () => ({
       ...gossip.origin(),
       hasState: shared.isOverriding(),
-      // A node that has adopted the log has this lineage too, and would be left behind with it.
-      isEmpty: (isEmpty(services) ?? base.isFirstStart) && !gossip.isOffered(),
+      isEmpty: (isEmpty(services) ?? base.isFirstStart) && !gossip.isPairing(),
     }),
     take: (lineage) => gossip.takeLineage(lineage),
     knows: (id) => gossip.nodes().some((node) => node.id === id),

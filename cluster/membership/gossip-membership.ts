@@ -13,7 +13,7 @@ import { THIS_NODE } from './audit.js';
 import type { EventContent, MembershipEvent } from './event.js';
 import { isAlone } from './founding.js';
 import { exchange, type GossipPeer, GossipRounds, handleGossip, Partners, type SendGossip } from './gossip.js';
-import { DEGRADED_SEED_ROUNDS, LEAVE_NOTIFY_COUNT, SEED_ROUNDS } from './limits.js';
+import { DEGRADED_SEED_ROUNDS, LEAVE_NOTIFY_COUNT, MEET_ATTEMPTS_MAX, MEET_RETRY_MS, SEED_ROUNDS } from './limits.js';
 import type { Claim } from './lineage.js';
 import type { Contact, GossipLinks } from './links.js';
 import { processAt } from './local-id.js';
@@ -119,9 +119,9 @@ export class GossipMembership implements ElasticMembership {
     return { lineage: this.own.lineage, founders: foundersId, isAlone: isAlone(events, this.self.id) };
   }
 
-  /** See `LocalMembership.isOffered`. */
-  isOffered(): boolean {
-    return this.own.isOffered();
+  /** See `LocalMembership.isPairing`. */
+  isPairing(): boolean {
+    return this.own.isPairing();
   }
 
   takeLineage(lineage: string): void {
@@ -172,10 +172,13 @@ export class GossipMembership implements ElasticMembership {
 
   /** Handles `QUERY_KIND.gossip`. */
   readonly respond: QueryResponder = (from, body, reply, address = from) => {
-    handleGossip(this.own, { id: from, address }, Buffer.from(body)).then(reply, (error: unknown) => {
-      this.own.logStoreError(error, 'failed to respond to gossip');
-      reply(Buffer.alloc(0));
-    });
+    handleGossip(this.own, { id: from, address, lineage: this.own.lineage }, Buffer.from(body)).then(
+      reply,
+      (error: unknown) => {
+        this.own.logStoreError(error, 'failed to respond to gossip');
+        reply(Buffer.alloc(0));
+      },
+    );
   };
 
   /** Equal on two nodes if they have the same founding scheme, membership log and partition ownership. */
@@ -373,7 +376,13 @@ export class GossipMembership implements ElasticMembership {
     if (id !== undefined && !this.#links.isElsewhere(id)) {
       return this.#links.isReachable(id) ? this.#gossipWith(id) : 'the node is known, and can not be reached';
     }
-    return this.#gossipAt({ host: address.host, port: address.peerPort });
+    // A concurrent MEET can change the lineage or the log of either node, which fails the exchange.
+    const { clock } = this.own.world;
+    const retryUntilUs = clock.monotonicUs() + MEET_RETRY_MS * 1000;
+    for (let attempts = 1; ; attempts++) {
+      const error = await this.#gossipAt({ host: address.host, port: address.peerPort });
+      if (error === undefined || attempts === MEET_ATTEMPTS_MAX || clock.monotonicUs() > retryUntilUs) return error;
+    }
   }
 
   /**
@@ -442,7 +451,7 @@ export class GossipMembership implements ElasticMembership {
 
   async #exchange(other: GossipPeer, send: SendGossip): Promise<string | undefined> {
     this.#lastUs = this.own.world.clock.monotonicUs();
-    const error = await exchange(this.own, other, send);
+    const error = await exchange(this.own, { ...other, lineage: this.own.lineage }, send);
     this.hasGossiped ||= error === undefined;
     return error;
   }

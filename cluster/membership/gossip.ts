@@ -29,6 +29,8 @@ export interface GossipPeer {
   readonly id: NodeId;
   /** The peer's address, as host:port. */
   readonly address: string;
+  /** The lineage on which the handshake has agreed. This node may have taken another one since. */
+  readonly lineage?: string;
 }
 
 /** The local participant in an exchange. It provides its cluster view and applies updates. */
@@ -40,7 +42,7 @@ export interface GossipParty {
    * Called when another node wants to adopt this node's log. This node then joins no other cluster for a while. Returns
    * an error message if the log can't be offered.
    */
-  offerHistory(view: ClusterView): string | undefined;
+  offerHistory(view: ClusterView, to: GossipPeer): string | undefined;
   /** Replaces the local membership log with another cluster's. Resolves to an error message on failure. */
   adopt(delta: GossipDelta, cluster: Introduction, from: GossipPeer): Promise<string | undefined>;
   /** Takes the placement with which another node says that the cluster was founded, if this node can use it. */
@@ -51,6 +53,7 @@ export interface GossipParty {
 
 const FOREIGN =
   'the nodes are of different clusters: they were founded by other nodes, and neither is new and empty. A node that was used or flushed, or has a strict keyspace, needs an empty directory and seeds';
+export const NOT_NEW = 'this node is not new any more';
 const OTHER_SCHEME = 'the nodes do not agree yet on the placement with which their cluster was founded';
 
 /** This node's side, after it has given way to a node of its cluster whose founding scheme outranks its own. */
@@ -82,7 +85,7 @@ export async function exchange(party: GossipParty, other: GossipPeer, send: Send
     party.refused(other, FOREIGN);
     return FOREIGN;
   }
-  const error = relation === 'is adopted' ? party.offerHistory(own.view) : undefined;
+  const error = relation === 'is adopted' ? party.offerHistory(own.view, other) : undefined;
   if (error !== undefined) return error;
   const reply = decodeResponse(await send(buildGive(own, relation, response)));
   if (typeof reply === 'string') return reply;
@@ -113,12 +116,14 @@ export async function handleGossip(party: GossipParty, from: GossipPeer, body: B
   }
   if (message.step === 'digest') return respondToDigest(own, message);
   if (differInScheme(own, from, message)) return encodeGossip({ step: 'refused', text: OTHER_SCHEME });
+  // The initiator asks for no events, so it expects this node to adopt its log.
+  if (relation === 'is adopted' && message.dots.length === 0) return encodeGossip({ step: 'refused', text: NOT_NEW });
   if (relation === 'same') party.merge(message, from);
   const error =
     relation === 'adopts'
       ? await party.adopt(message, message, from)
       : relation === 'is adopted'
-        ? party.offerHistory(own.view)
+        ? party.offerHistory(own.view, from)
         : undefined;
   if (error !== undefined) return encodeGossip({ step: 'refused', text: error });
   return respondToGive(await party.side(), message);

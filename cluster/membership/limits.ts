@@ -30,6 +30,10 @@ export const REPLACE_WAIT_MS = 60_000;
  * announce its join.
  */
 export const ADOPTION_HOLD_MS = 15_000;
+/** Maximum attempts of a `CLUSTER MEET`. */
+export const MEET_ATTEMPTS_MAX = 4;
+/** It starts no attempt after this long, so that a silent address costs only one timeout. */
+export const MEET_RETRY_MS = 1_000;
 /** Maximum members that a leaving node notifies before it exits. */
 export const LEAVE_NOTIFY_COUNT = 3;
 /** Minimum interval between log lines for the same rejection and node. */

@@ -30,7 +30,7 @@ export interface Claim {
   /** Whether it has replicated state, such as a flush, that would override that of another cluster. */
   readonly hasState: boolean;
   readonly isAlone: boolean;
-  /** Whether it holds no keys, and no node is about to join it. */
+  /** Whether it holds no keys, and is not about to form a cluster with another node. */
   readonly isEmpty: boolean;
 }
 

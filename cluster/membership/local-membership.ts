@@ -8,7 +8,7 @@ import { ClusterView } from './cluster-view.js';
 import { type EventContent, type MembershipEvent, makeEvent, readEvent } from './event.js';
 import { isAlone } from './founding.js';
 import { foundingSchemeOf } from './founding-scheme.js';
-import type { GossipParty, GossipPeer } from './gossip.js';
+import { type GossipParty, type GossipPeer, NOT_NEW } from './gossip.js';
 import type { Side } from './gossip-exchange.js';
 import type { GossipDelta, Introduction } from './gossip-message.js';
 import { ADOPTION_HOLD_MS } from './limits.js';
@@ -18,7 +18,6 @@ import type { MembershipRows, MembershipWrite } from './membership-rows.js';
 import { emptyBitmaps, type Ownership, readOwnership, versionOf, withChanges } from './ownership.js';
 
 const INCARNATION_BYTES = 6;
-const NOT_NEW = 'this node is not new any more';
 const LEFT =
   'this node has already left its cluster and only forwards requests; to rejoin, start it with seeds and an empty data directory';
 const LAST_STAYS = 'the other members left first: this node stays as the last member, with all of the data';
@@ -131,7 +130,7 @@ export class LocalMembership implements GossipParty {
       isAlone(view.history.events, self.id) &&
       !(await this.#rows.holdsKeys()) &&
       !this.hasOwnState() &&
-      !this.isOffered();
+      !this.#isOffered();
     const { scheme, isTentative } = foundingSchemeOf(view);
     const mustGiveWay = scheme === 'neighbours' && !this.#allowsNeighbours();
     return { id: self.id, flags: { isFresh, scheme, isTentative: isTentative || mustGiveWay }, view };
@@ -151,14 +150,19 @@ export class LocalMembership implements GossipParty {
 
   // This node still looks like a single node until the adopter has joined. It must not join a third node in that time,
   // or the adopter would be left in a cluster without its founder.
-  offerHistory(view: ClusterView): string | undefined {
-    if (this.#isAdopting || view !== this.#view) return NOT_NEW;
+  offerHistory(view: ClusterView, to: GossipPeer): string | undefined {
+    if (this.#isAdopting || view !== this.#view || to.lineage !== this.#lineage) return NOT_NEW;
     this.#offeredUs = this.world.clock.monotonicUs();
     return undefined;
   }
 
+  /** Whether this node and another one are about to form a cluster, for which they must keep their lineage. */
+  isPairing(): boolean {
+    return this.#isAdopting || this.#isOffered();
+  }
+
   /** Whether another node may have adopted the log, and have yet to join. */
-  isOffered(): boolean {
+  #isOffered(): boolean {
     return this.#offeredUs !== undefined && this.world.clock.monotonicUs() - this.#offeredUs < ADOPTION_HOLD_MS * 1000;
   }
 
@@ -206,7 +210,7 @@ export class LocalMembership implements GossipParty {
         return 'the received membership log lacks the founders of the cluster';
       const { self, view: before } = this;
       // A concurrent exchange may already have adopted or offered a log.
-      if (!(await this.side()).flags.isFresh || this.isOffered()) return NOT_NEW;
+      if (!(await this.side()).flags.isFresh || this.#isOffered() || from.lineage !== this.#lineage) return NOT_NEW;
       this.#isAdopting = true;
       const view = new ClusterView(before.partitionCount, events, flags.scheme);
       const others = this.#readOwnerships(delta.ownerships, from).filter(({ node }) => node !== self.id);

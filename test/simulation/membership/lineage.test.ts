@@ -3,7 +3,6 @@ import assert from 'node:assert';
 import test from 'ava';
 import { GossipMembership } from '../../../cluster/membership/gossip-membership.js';
 import { ADOPTION_HOLD_MS } from '../../../cluster/membership/limits.js';
-import { isElastic } from '../../../cluster/membership/membership.js';
 import type { MembershipPlan } from '../../../cluster/membership/plan.js';
 import { Scenario } from '../fixtures/scenario.js';
 import { ROW } from '../fixtures/small-cluster.js';
@@ -158,7 +157,7 @@ test.serial(
     const [first, second] = scenario.machines;
     const membership = gossipOf(first);
     second.start();
-    await scenario.until('the offer', () => membership.isOffered());
+    await scenario.until('the offer', () => membership.isPairing());
     second.crash('process');
     t.deepEqual(await recover(scenario), ['value']);
   },
@@ -202,23 +201,57 @@ test.serial(
   },
 );
 
+/** Three single nodes, sorted by id. They have started in `order`. */
+async function newNodes(order: readonly number[]): Promise<[Scenario, readonly Machine[]]> {
+  const scenario = await Scenario.begin([ROW], 3, { isElastic: true });
+  const machines = scenario.machines.toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  for (const machine of machines) machine.crash('process');
+  for (const machine of order.map((at) => machines[at])) {
+    machine.replaceDisk(undefined);
+    configure(machine, { founders: [planOf(machine).self] });
+    await start(scenario, machine);
+    await scenario.advance(100);
+  }
+  return [scenario, machines];
+}
+
+for (const directions of ['to to', 'from from', 'from to']) {
+  test.serial(`concurrent MEETs (${directions}) of a new node leave out no node that got OK`, async (t) => {
+    for (const order of [
+      [0, 1, 2],
+      [1, 2, 0],
+      [2, 1, 0],
+    ])
+      for (const hubAt of [0, 1, 2])
+        for (const delayMs of [0, 0.6, 1.5]) {
+          const [scenario, machines] = await newNodes(order);
+          const hub = machines[hubAt];
+          const others = machines.filter((machine) => machine !== hub);
+          const meets = others.map(async (other, at) => {
+            await scenario.sleep(at * delayMs);
+            const [from, to] = directions.split(' ')[at] === 'from' ? [hub, other] : [other, hub];
+            return gossipOf(from).meet(planOf(to).self);
+          });
+          const errors = await scenario.waitFor(Promise.all(meets));
+          const met = [hub, ...others.filter((_, at) => errors[at] === undefined)];
+          await scenario.flush(others[0]);
+          await scenario.advance(3_000);
+          const message = `${order}, node ${hubAt}, ${delayMs} ms: ${errors}`;
+          for (const machine of met) t.is(gossipOf(machine).members().length, met.length, message);
+          // Otherwise two nodes may have offered their logs, and neither may then adopt one.
+          if (hubAt === 0) t.is(met.length, 3, message);
+        }
+  });
+}
+
 for (const flushes of [false, true]) {
   test.serial(
     `new nodes form one cluster if the last to start meets the others${flushes ? ', and is flushed' : ''}`,
     async (t) => {
-      const scenario = await Scenario.begin([ROW], 3, { isElastic: true });
       // The others adopt the log of the lowest id, which here has the newest lineage.
-      const machines = scenario.machines.toSorted((a, b) => (a.id < b.id ? 1 : -1));
-      for (const machine of machines) machine.crash('process');
-      for (const machine of machines) {
-        machine.replaceDisk(undefined);
-        configure(machine, { founders: [planOf(machine).self] });
-        await start(scenario, machine);
-        await scenario.advance(100);
-      }
-      const [first, second, last] = machines;
-      const membership = last.node?.membership;
-      assert(membership !== undefined && isElastic(membership));
+      const [scenario, machines] = await newNodes([2, 1, 0]);
+      const [last, second, first] = machines;
+      const membership = gossipOf(last);
       for (const other of [second, first]) t.is(await scenario.waitFor(membership.meet(planOf(other).self)), undefined);
       if (flushes) await scenario.flush(last);
       await scenario.advance(SETTLED_MS);
