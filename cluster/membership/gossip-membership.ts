@@ -268,6 +268,7 @@ export class GossipMembership implements ElasticMembership {
   }
 
   async #round(): Promise<void> {
+    this.own.storeLineage();
     try {
       await this.#announce();
       this.#roundCount++;

@@ -66,6 +66,7 @@ export class LocalMembership implements GossipParty {
   /** Monotonic time at which the log was last offered to another node for adoption. */
   #offeredUs: number | undefined;
   #lineage: string;
+  #owesLineage = false;
   /** Serializes local changes. */
   #queue: Promise<void> = Promise.resolve();
 
@@ -108,7 +109,18 @@ export class LocalMembership implements GossipParty {
   /** Bypasses the queue. The store keeps the order of writes, so the lineage precedes all state that comes with it. */
   takeLineage(lineage: string): void {
     this.#lineage = lineage;
-    this.#rows.write({ lineage }, true).catch((error) => this.logStoreError(error, 'the lineage could not be stored'));
+    this.#owesLineage = true;
+    this.storeLineage();
+  }
+
+  /** Repeat this until it has succeeded. With the old lineage and the new state, a restarted node would be refused. */
+  storeLineage(): void {
+    if (!this.#owesLineage) return;
+    this.#owesLineage = false;
+    this.#rows.write({ lineage: this.#lineage }, true).catch((error) => {
+      this.#owesLineage = true;
+      this.logStoreError(error, 'the lineage could not be stored');
+    });
   }
 
   state(): MemberState {

@@ -186,6 +186,23 @@ test.serial('wiped members that have joined each other and have no keys return t
   t.deepEqual(await scenario.readEverywhere('key'), ['value', 'value', 'value']);
 });
 
+test.serial('a wiped founder stores the lineage of its flushed cluster once its disk works again', async (t) => {
+  const scenario = await afterLoss('seeds', (each) => each.flush(each.node(1)));
+  const [first, , survivor] = scenario.machines;
+  const store = first.incarnation?.store;
+  assert(store !== undefined);
+  const { lineage } = gossipOf(first).origin();
+  store.failWrites = 'no space';
+  survivor.start();
+  await scenario.until('the new lineage', () => gossipOf(first).origin().lineage !== lineage);
+  await scenario.advance(100);
+  store.failWrites = undefined;
+  await scenario.advance(SETTLED_MS);
+  await restart(scenario, first);
+  await scenario.advance(SETTLED_MS);
+  t.true(survivor.node?.isReachable(first.id));
+});
+
 test.serial(
   'a single node that gains peers is one of their founders, also if it is flushed before they meet',
   async (t) => {
