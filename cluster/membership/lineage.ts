@@ -75,17 +75,26 @@ export interface ClaimingNode {
 export class Lineages implements LineageCheck {
   /** Undefined while the node starts. */
   #node: ClaimingNode | undefined;
+  /** The lineages in which a peer has claimed state. */
+  readonly #withState = new Set<string>();
 
   attach(node: ClaimingNode): void {
     this.#node = node;
   }
 
   announce(): Buffer {
-    return this.#node === undefined ? Buffer.alloc(0) : encodeClaim(this.#node.claim());
+    return this.#node === undefined ? Buffer.alloc(0) : encodeClaim(this.#claimOf(this.#node));
+  }
+
+  /** A member claims its cluster's state before that arrives. Others would otherwise give way to it, and get the state. */
+  #claimOf(node: ClaimingNode): Claim {
+    const claim = node.claim();
+    return !claim.isAlone && this.#withState.has(claim.lineage) ? { ...claim, hasState: true } : claim;
   }
 
   check(sent: Buffer, received: Buffer | undefined, self: NodeId, other: NodeId): string | undefined {
     const [own, theirs] = [decodeClaim(sent), decodeClaim(received)];
+    if (theirs?.hasState && theirs !== EARLIER_RELEASE) this.#withState.add(theirs.lineage);
     if (this.#node === undefined || own === undefined || theirs === undefined) return undefined;
     // A downgraded member still has the lineage on its disk.
     if (theirs === EARLIER_RELEASE && this.#node.knows(other)) return undefined;
@@ -93,7 +102,7 @@ export class Lineages implements LineageCheck {
     const agreed = givesWay(own, theirs) ? theirs.lineage : own.lineage;
     if (agreed !== theirs.lineage && !givesWay(theirs, own))
       return refusal(own.lineage > theirs.lineage ? self : other);
-    const current = this.#node.claim();
+    const current = this.#claimOf(this.#node);
     if (agreed === current.lineage) return undefined;
     if (agreed !== theirs.lineage || !givesWay(current, theirs)) return 'a node has changed during the handshake';
     this.#node.take(agreed);

@@ -170,6 +170,17 @@ test.serial('a cluster ignores the flush of a wiped founder with a wrong clock t
   t.deepEqual(await recover(scenario), ['value']);
 });
 
+test.serial('wiped members that have joined each other and have only keys return to their cluster', async (t) => {
+  const scenario = await afterLoss('seeds');
+  const [first, second, survivor] = scenario.machines;
+  await scenario.run(first, 'set', 'other', 'value');
+  await start(scenario, second);
+  await scenario.advance(SETTLED_MS);
+  await start(scenario, survivor);
+  await scenario.advance(SETTLED_MS);
+  for (const key of ['key', 'other']) t.deepEqual(await scenario.readEverywhere(key), ['value', 'value', 'value']);
+});
+
 test.serial('wiped members that have joined each other and have no keys return to a flushed cluster', async (t) => {
   const scenario = await afterLoss('seeds', (each) => each.flush(each.node(1)));
   const [, second, survivor] = scenario.machines;

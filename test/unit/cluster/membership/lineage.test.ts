@@ -65,6 +65,13 @@ test('a cluster does not give way to a wiped founder whose clock is behind', (t)
   t.false(givesWay({ ...MEMBER, lineage: NEW }, { ...WIPED, lineage: OLD, hasState: true }));
 });
 
+test('a member with keys does not follow an empty one that has given way to a flushed cluster', (t) => {
+  const empty = nodeWith({ ...MEMBER, lineage: NEW, isEmpty: true });
+  const full = nodeWith({ ...MEMBER, lineage: NEW });
+  t.is(shake(empty.lineages, nodeWith({ ...MEMBER, hasState: true }).lineages).step, 'ready');
+  t.deepEqual([shake(empty.lineages, full.lineages).step, full.claim.lineage], ['refuse', NEW]);
+});
+
 test('a wiped founder takes the lineage of its cluster, at either end of the link', (t) => {
   for (const dials of [true, false]) {
     const [member, wiped] = [nodeWith(MEMBER), nodeWith(WIPED)];
