@@ -82,12 +82,17 @@ export class QuorumChanges {
     return [...new Set([prefix, ...inner])].flatMap((key) => this.#ofKey(key));
   }
 
+  /** The keyspaces that the peer now uses, as far as it has reported them. */
+  keyspacesAt(id: NodeId): Keyspaces<Quorums> {
+    const text = this.#reports.get(id)?.current ?? this.text;
+    return (text === this.text ? undefined : keyspacesIn(text)) ?? this.keyspaces;
+  }
+
   /** The other values of N that the peer now uses for keys with N = `n` here. */
   otherNsAt(id: NodeId, n: number): readonly number[] {
     const { keyspaces } = this;
-    const text = this.#reports.get(id)?.current ?? this.text;
-    const other = text === this.text ? undefined : keyspacesIn(text);
-    if (other === undefined) return NONE;
+    const other = this.keyspacesAt(id);
+    if (other === keyspaces) return NONE;
     const keys = prefixesOf(keyspaces, other).filter((key) => keyspaces.of(key).n === n);
     return keys.map((key) => other.of(key).n).filter((otherN) => otherN !== n);
   }

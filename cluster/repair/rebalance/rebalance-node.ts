@@ -12,7 +12,7 @@ export type RebalanceMembership = Membership &
 export interface RebalanceNode extends HandoffNode, Omit<ExchangeNode, 'peers'> {
   readonly world: ExchangeNode['world'];
   readonly membership: RebalanceMembership;
-  readonly quorumChanges: Pick<QuorumChanges, 'otherNsAt'>;
+  readonly quorumChanges: Pick<QuorumChanges, 'keyspacesAt' | 'otherNsAt'>;
   /** Whether this node is still a voter for the group's strict keys. Defaults to false. */
   readonly votesOn?: (group: ReplicationGroup) => boolean;
   /** Whether this node is about to become such a voter. Defaults to false. */

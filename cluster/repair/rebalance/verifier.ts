@@ -4,6 +4,7 @@
  */
 
 import type { Pause } from '../../background/pause.js';
+import type { Keyspaces, Quorums } from '../../placement/keyspaces/keyspaces.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
 import type { SharedTree } from '../anti-entropy/comparison.js';
@@ -53,7 +54,9 @@ export class Verifier {
       [...byPeer].map(async ([peer, groups]) => {
         const isComparable = ({ n }: SharedTree): boolean => this.node.quorumChanges.otherNsAt(peer.id, n).length === 0;
         const [compared, pulled] = [groups.filter(isComparable), groups.filter((group) => !isComparable(group))];
-        for (const groupId of [...(await this.#syncWith(peer, compared)), ...(await this.#pullFrom(peer, pulled))]) {
+        const theirs = this.node.quorumChanges.keyspacesAt(peer.id);
+        const synced = await this.#syncWith(peer, compared);
+        for (const groupId of [...synced, ...(await this.#pullFrom(peer, theirs, pulled))]) {
           equal.set(groupId, (equal.get(groupId) ?? new Set<NodeId>()).add(peer.id));
         }
       }),
@@ -61,11 +64,16 @@ export class Verifier {
     return equal;
   }
 
-  async #pullFrom(peer: Peer, groups: readonly ReplicationGroup[]): Promise<number[]> {
+  /** Skips the orphans of a peer that is no primary. They may be deleted data, which only their handoff can tell. */
+  async #pullFrom(peer: Peer, theirs: Keyspaces<Quorums>, groups: readonly ReplicationGroup[]): Promise<number[]> {
+    const { keyspaces, membership } = this.node;
     const pulled: number[] = [];
     for (const group of groups) {
-      const isInGroup = ({ address }: PulledRow): boolean => this.node.keyspaces.ofRow(address).n === group.n;
-      const onRows = (rows: readonly PulledRow[]): Promise<boolean> => this.merge(group, rows.filter(isInGroup));
+      const isPrimary = rolesOf(membership, group).primaries.includes(peer.id);
+      const isWanted = ({ address }: PulledRow): boolean =>
+        keyspaces.ofRow(address).n === group.n &&
+        (isPrimary || membership.holds(peer.id, group.partition, theirs.ofRow(address).n));
+      const onRows = (rows: readonly PulledRow[]): Promise<boolean> => this.merge(group, rows.filter(isWanted));
       if (!this.pause.isStopped && (await pullPartition(peer, group.partition, onRows))) pulled.push(groupIdOf(group));
     }
     return pulled;

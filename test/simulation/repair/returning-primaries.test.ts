@@ -1,5 +1,6 @@
 /** All primaries of a key return after the fallbacks have dropped their hints, so that its writes are only orphans. */
 import test from 'ava';
+import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
 import { Scenario } from '../fixtures/scenario.js';
 import { ROW } from '../fixtures/small-cluster.js';
 import { DEFAULT_TIMES } from '../random/random-config.js';
@@ -7,11 +8,12 @@ import type { Machine } from '../world/machine.js';
 
 const DETECTED_MS = 5_000;
 const GRACE_MS = 60_000;
+const LOGGED = { ...ROW, durability: 'log' } as const;
 const MEMBERS = Array.from({ length: 20 }, (_, at) => `m${at}`);
 
-async function writeOrphan(words: readonly string[], downMs = DETECTED_MS) {
+async function writeOrphan(words: readonly string[], downMs = DETECTED_MS, keyspaces: KeyspaceRow[] = [LOGGED]) {
   const times = { ...DEFAULT_TIMES, tombstoneGraceMs: GRACE_MS };
-  const scenario = await Scenario.begin([{ ...ROW, durability: 'log' }], 5, {
+  const scenario = await Scenario.begin(keyspaces, 5, {
     isElastic: true,
     smallElementsMax: 4,
     times,
@@ -84,4 +86,23 @@ test.serial('old orphans do not bring back elements whose tombstones were reaped
   for (const machine of primaries.slice(0, 2)) machine.start();
   await scenario.advance(DETECTED_MS);
   t.is(await scenario.run(primaries[0], 'scard', 'key'), `:${MEMBERS.length - 2}`);
+});
+
+test.serial('a primary that returns empty during a change of N pulls no old orphans', async (t) => {
+  const keyspaces = [LOGGED, { ...LOGGED, prefix: 'other', n: 5, r: 3, w: 3 }];
+  const { scenario, primaries, fallbacks } = await writeOrphan(['sadd', 'key', ...MEMBERS], DETECTED_MS, keyspaces);
+  // This fallback serves pulls, which pass a cursor, but its sweep for orphans is behind.
+  for (const { scans } of replicasOf([fallbacks[0]])) {
+    const scan = scans.scanPartition.bind(scans);
+    scans.scanPartition = async (...args) => (args.length > 2 ? scan(...args) : undefined);
+  }
+  await scenario.advance(2 * DETECTED_MS);
+  t.is(await scenario.run(primaries[0], 'srem', 'key', 'm1', 'm2'), ':2');
+  await scenario.advance(4 * GRACE_MS);
+  const [leader] = primaries;
+  leader.options = { ...leader.options, keyspaces: [LOGGED] };
+  await scenario.emptyDisk(leader, DETECTED_MS);
+  await scenario.advance(GRACE_MS);
+  t.is(leader.node?.readiness.check(), undefined);
+  t.is(await scenario.run(leader, 'scard', 'key'), `:${MEMBERS.length - 2}`);
 });

@@ -78,7 +78,7 @@ export class RebalanceMachine {
       throttle: this.throttle,
       hybridClock: this.hybridClock,
       membership: view,
-      quorumChanges: { otherNsAt: () => [] },
+      quorumChanges: { keyspacesAt: () => keyspaces, otherNsAt: () => [] },
     };
     this.hints = new HintedHandoff(node, { bytesMax: 1_000_000, windowMs: 3_600_000 });
     this.antiEntropy = new AntiEntropy(node, 0);
