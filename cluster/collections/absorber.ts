@@ -44,16 +44,9 @@ interface Locked {
   readonly actor: Buffer;
 }
 
-/** The versions that a collection's rows have absorbed. */
-interface Absorbed {
-  readonly signature: string;
-  /** No header records a small version. The next one may have removed its entries, without looking concurrent. */
-  readonly hasSmall: boolean;
-}
-
 export class Absorber {
-  /** By address name. */
-  readonly #absorbed = new Map<string, Absorbed>();
+  /** The signature of the versions that each collection's rows have absorbed, by address name. */
+  readonly #absorbed = new Map<string, string>();
 
   constructor(
     private readonly quorum: QuorumDependencies,
@@ -66,12 +59,6 @@ export class Absorber {
     const held = this.#stateOf(address, object);
     const merged = largeIn(held);
     return merged === undefined ? awaitingIn(held) === undefined : this.#isKnown(address, new BaseVersions(merged));
-  }
-
-  /** Whether the rows have a small version that was replaced since. The header's base must then not be dropped yet. */
-  isOutdated(address: Address): boolean {
-    const object = this.#absorbed.get(address.name)?.hasSmall === true && this.quorum.replica.peek(address);
-    return object ? !this.isAbsorbed(address, object) : false;
   }
 
   /** Resolves to the key's object, which changes only if late rows need a header. Never rejects. */
@@ -132,19 +119,20 @@ export class Absorber {
   }
 
   #isKnown(address: Address, versions: BaseVersions): boolean {
-    const isNeeded = this.#mayRemove(address, versions) || this.#mayLackRows(address, versions);
-    return !isNeeded || this.#absorbed.get(address.name)?.signature === this.#signatureOf(address, versions);
+    const isNeeded = versions.mayRemove || this.#mayLackRows(address, versions);
+    return !isNeeded || this.#absorbed.get(address.name) === this.#signatureOf(address, versions);
   }
 
-  /** Whether the rows may have entries that the versions have removed. */
-  #mayRemove(address: Address, { areConcurrent, at }: BaseVersions): boolean {
-    return areConcurrent || (at > 0 && this.#absorbed.get(address.name)?.hasSmall === true);
-  }
-
-  /** Another leader's rows may have absorbed an older small version, with entries that the current one has removed. */
-  #signatureOf(address: Address, { hasSmall, signature }: BaseVersions): string {
-    const rows = hasSmall ? this.quorum.replica.elements.knownSummary(address) : undefined;
-    return rows === undefined ? signature : `${signature} ${rows.count} ${rows.sum}`;
+  /**
+   * Another leader's rows may have absorbed an older small version, with entries that the current one has removed. A
+   * small sibling is therefore absorbed again when the rows change. A base outlasts writes, so it is absorbed again
+   * only when it is settled, by which time those rows have arrived.
+   */
+  #signatureOf(address: Address, { at, hasSmall, mayRemove, signature }: BaseVersions): string {
+    if (!mayRemove) return signature;
+    const { horizon, hybridClock, replica } = this.quorum;
+    const rows = hasSmall ? replica.elements.knownSummary(address) : undefined;
+    return `${signature} ${at < horizon.settling(address, hybridClock.nowUs()).settled} ${rows?.count} ${rows?.sum}`;
   }
 
   async #absorbVersions(key: Locked, held: KeyState, merged: MergedCollection): Promise<Failure | undefined> {
@@ -153,7 +141,7 @@ export class Absorber {
     const versions = new BaseVersions(merged);
     if (this.#isKnown(address, versions)) return undefined;
     // Another node has written the collection, so the cached state is stale.
-    if (versions.areConcurrent) large.invalidate(address);
+    if (versions.mayRemove) large.invalidate(address);
     hideByHeader(quorum.replica.elements, address, held);
     const summary = await large.verify({
       address,
@@ -168,8 +156,7 @@ export class Absorber {
     const growth = new Growth(quorum, source, source);
     const mayLackRows = this.#mayLackRows(address, versions);
     const base = versions.elements(mayLackRows, held.flushedUpTo);
-    const mayRemove = this.#mayRemove(address, versions);
-    const elements = mayRemove ? await withRemovedEntries(source, merged.type, base) : base.elements;
+    const elements = versions.mayRemove ? await withRemovedEntries(source, merged.type, base) : base.elements;
     if ('code' in elements) return elements;
     const header = merged.header();
     // An element of a base has a row. If that row is missing, its tombstone has been reaped.
@@ -186,7 +173,7 @@ export class Absorber {
     const failure = 'code' in rows ? rows : await growth.putRows(rows);
     if (failure !== undefined) return failure;
     if (this.#absorbed.size >= SYNCED_MAX) this.#absorbed.clear();
-    this.#absorbed.set(address.name, { signature, hasSmall: versions.hasSmall });
+    this.#absorbed.set(address.name, signature);
     return undefined;
   }
 

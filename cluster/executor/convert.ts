@@ -132,7 +132,8 @@ function headerOf(
   if (!merges || dot.counter < settled) return grownHeader(header, revised, undefined, dot);
   const { object, actor } = slot.key;
   const clock = new Map(revised.clock).set(dot.actor, object === null ? 0 : clockCounter(object, actor));
-  return grownHeader(header, revised, { at: dot.counter, bytes: encodeBase(type, clock, kept, withEntries) }, dot);
+  const bytes = encodeBase(type, clock, kept, withEntries);
+  return grownHeader(header, revised, { at: dot.counter, kind: 'converted', bytes }, dot);
 }
 
 function withoutDuplicates(rows: readonly FinalRow[]): FinalRow[] {

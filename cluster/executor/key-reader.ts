@@ -149,9 +149,9 @@ export class KeyReader {
     return keys;
   }
 
-  /** See `Absorber.isOutdated`. Any job on the key ends that state. */
-  hasOutdatedRows(address: Address): boolean {
-    return this.#absorber.isOutdated(address);
+  /** See `Absorber.isAbsorbed`. Any job on the key absorbs its versions. */
+  isAbsorbed(address: Address, object: ObjectBytes): boolean {
+    return this.#absorber.isAbsorbed(address, object);
   }
 
   /** See `Absorber.consolidate`. The key must be locked. */

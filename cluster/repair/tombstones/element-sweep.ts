@@ -39,7 +39,7 @@ import { hasKind, siblingCount, someHistory } from '../../versioning/encoded.js'
 import { firstExpiryMs } from '../../versioning/expired.js';
 import { COLLECTION, LARGE } from '../../versioning/kinds.js';
 import { decodeHeader } from '../../versioning/large-collection.js';
-import { withoutSettledBase } from '../../versioning/merging/base.js';
+import { hasMergedBase, withoutSettledBase } from '../../versioning/merging/base.js';
 import { historyOf, refersToRows } from '../../versioning/merging/history.js';
 import type { Sibling } from '../../versioning/object.js';
 import { covers, type Dot, isLive, type VersionVector } from '../../versioning/object.js';
@@ -276,11 +276,11 @@ export class ElementSweep extends BackgroundLoop {
 
   /** Every replica checks its own rows, so that it need not visit a clean collection again. Only the leader sweeps. */
   async #visit(owner: Address): Promise<void> {
-    const { replica } = this.node;
-    const { elements } = replica;
-    const needsBase = (): boolean => this.locks.reader.hasOutdatedRows(owner) && this.#isLeader(owner);
-    if (needsBase()) await this.#deleteIfEmpty(owner);
-    if (!needsBase()) replica.shrink(owner, (header) => withoutSettledBase(header, this.#settledUpTo(owner)));
+    const { elements } = this.node.replica;
+    if (this.#dropSettledBase(owner) === 'not absorbed') {
+      await this.#deleteIfEmpty(owner);
+      this.#dropSettledBase(owner);
+    }
     if (!(await this.#isCleanLocally(owner))) {
       if (this.#isLeader(owner)) await this.#sweep(owner);
       await this.#recount(owner);
@@ -289,6 +289,19 @@ export class ElementSweep extends BackgroundLoop {
     }
     if (!elements.upkeep.isDue(owner, this.node.world.clock.nowMs())) this.#sweptHeaders.delete(owner.name);
     elements.upkeep.pack(owner);
+  }
+
+  /** Only the leader drops a merged base, after applying it. Other replicas keep it, because they may take over. */
+  #dropSettledBase(owner: Address): 'not absorbed' | undefined {
+    let isAbsorbed = true;
+    this.node.replica.shrink(owner, (header) => {
+      const shrunk = withoutSettledBase(header, this.#settledUpTo(owner));
+      if (!hasMergedBase(header)) return shrunk;
+      if (!this.#isLeader(owner)) return header;
+      isAbsorbed = this.locks.reader.isAbsorbed(owner, header);
+      return isAbsorbed ? shrunk : header;
+    });
+    return isAbsorbed ? undefined : 'not absorbed';
   }
 
   /** After a start or a flush, only a count can show that a collection is clean or gone. */

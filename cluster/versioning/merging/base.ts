@@ -10,7 +10,7 @@
 
 import { FieldReader, FieldWriter, MalformedFields, tryDecode } from '../../bytes/byte-fields.js';
 import type { ObjectBytes } from '../codec.js';
-import { decodeObject, encodeObject } from '../codec.js';
+import { decodeObject, encodeObject, siblingsIn } from '../codec.js';
 import {
   type CollectionType,
   collectionError,
@@ -86,7 +86,7 @@ export class BaseVersions {
       sibling,
       history: { base },
     } of merged.headers) {
-      if (base === undefined || base.isPartial)
+      if (base === undefined || base.kind === 'partial')
         this.converted = joinClocks(this.converted ?? NO_MARKS, decodeHeader(sibling.value).grownFrom);
       if (base !== undefined && !this.#bases.some(({ at, bytes }) => at === base.at && bytes.equals(base.bytes)))
         this.#bases.push(base);
@@ -110,6 +110,11 @@ export class BaseVersions {
     return this.hasSmall || this.#bases.length > (lacksBase ? 0 : 1);
   }
 
+  /** Whether the rows may have entries that the versions have removed: some leader may have absorbed older ones. */
+  get mayRemove(): boolean {
+    return this.areConcurrent || this.#bases.some(isMerged);
+  }
+
   /** Equal for objects with the same versions. */
   get signature(): string {
     return `${this.#bases.map(({ at, bytes }) => `${at}:${bytes.length}`).sort()} ${this.#small.map(({ sibling: { dot } }) => dot.actor + dot.counter)}`;
@@ -122,7 +127,7 @@ export class BaseVersions {
     if (!this.areConcurrent) return this.#bases[0];
     const { type } = this.merged;
     const bytes = encodeSet(type, new ElementVersions(type, this.#sets()).merge(0, 0));
-    return { at, isPartial: this.converted !== undefined, bytes };
+    return { at, kind: this.converted === undefined ? 'merged' : 'partial', bytes };
   }
 
   /** Returns the merged elements that differ from a base, or with `isAll` all of them. */
@@ -151,6 +156,15 @@ export class BaseVersions {
       ...this.#small.map(({ sibling, history }) => elementSetOf(sibling, history.elements)),
     ];
   }
+}
+
+function isMerged(base: Base | undefined): boolean {
+  return base !== undefined && base.kind !== 'converted';
+}
+
+/** Whether a header has a base that must be applied to the rows before it is dropped. */
+export function hasMergedBase(object: ObjectBytes): boolean {
+  return someHistory(object, refersToRows) && siblingsIn(object).some((each) => isMerged(historyOf(each)?.base));
 }
 
 function encodeSet(type: CollectionType, { clock, elements, histories }: ElementSet): Buffer {

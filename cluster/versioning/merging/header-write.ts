@@ -61,7 +61,8 @@ export function withAwaitedHeader(parts: readonly Part[], nowMs: number): Merged
   if (awaiting?.history.replaced === undefined || parts.some(isHeader)) return undefined;
   const { at, header, expiryMs } = awaiting.history.replaced;
   const sibling = { dot: awaiting.sibling.dot, tombstone: false, kind: LARGE, expiryMs, value: encodeHeader(header) };
-  const history = { ...NO_HISTORY, born: at, base: { at, bytes: encodeBase(header.type, NO_MARKS, [], []) } };
+  const base: Base = { at, kind: 'converted', bytes: encodeBase(header.type, NO_MARKS, [], []) };
+  const history = { ...NO_HISTORY, born: at, base };
   return new MergedCollection(header.type, [...parts, { ...awaiting, sibling, history }], nowMs);
 }
 

@@ -3,7 +3,7 @@
  *
  * ```
  *   key:      flags u16 | origin: dot | born u64 | ahead f64 | reaped before u64 | entries with clock
- *             | idle actors of the collection | elements | base: at u64, is partial u8, bytes | replaced header | own subtotal
+ *             | idle actors of the collection | elements | base: at u64, kind u8, bytes | replaced header | own subtotal
  *   row:      flags u16 | entries with clock                                  (`entry-codec.ts`)
  *   expired:  one of the above | the former value | its length u32 | its kind u8 | is whole u8 | ended u64
  *
@@ -59,11 +59,17 @@ interface Untouched {
   readonly stretches: readonly Buffer[];
 }
 
+/** Stored by index, so append-only. Release 1.2.0 reads `merged` as `converted`. */
+const BASE_KINDS = ['converted', 'partial', 'merged'] as const;
+
 /** The small collection from which a large one has grown (`base.ts`). Dropped once `at` is settled. */
 export interface Base {
   readonly at: number;
-  /** It has only small versions that were absorbed after the original base had been dropped. */
-  readonly isPartial?: boolean;
+  /**
+   * A `merged` base stems from concurrent versions, so rows may have entries that it has removed. So does a `partial`
+   * one, which has only small versions that were absorbed after the original base had been dropped.
+   */
+  readonly kind: (typeof BASE_KINDS)[number];
   readonly bytes: Buffer;
 }
 
@@ -170,10 +176,7 @@ export function encodeHistory(history: History, dot: Dot, visible?: Buffer): Buf
   if ((flags & HAS.entries) !== 0) writeMarkedEntries(to, own, subtotal ? undefined : visible);
   if (idleSince?.size) writeClock(to, idleSince);
   if (hasElements) writeElementHistories(to, elements, untouched);
-  if (base)
-    to.u64(base.at)
-      .u8(Number(base.isPartial === true))
-      .bytes(base.bytes);
+  if (base) to.u64(base.at).u8(BASE_KINDS.indexOf(base.kind)).bytes(base.bytes);
   if (replaced)
     writeDot(to, { actor: replaced.by, counter: replaced.at })
       .u64(replaced.expiryMs)
@@ -200,8 +203,7 @@ export function historyOf({ dot, value, history }: Sibling, touched?: readonly N
     const areElementsLast = flags >= HAS.elements && flags < HAS.base;
     const split = touched && areElementsLast ? splitElementHistories(from.rest(), touched) : undefined;
     const elements = (flags & HAS.elements) === 0 ? undefined : (split?.elements ?? readElementHistories(from));
-    const base =
-      (flags & HAS.base) === 0 ? undefined : { at: from.u64(), isPartial: from.u8() === 1, bytes: from.bytes() };
+    const base = (flags & HAS.base) === 0 ? undefined : readBase(from);
     const replaced = (flags & HAS.replaced) === 0 ? undefined : readReplaced(from);
     const own = (flags & HAS.ownSubtotal) === 0 ? stored : withSubtotal(stored, dot, from);
     from.end();
@@ -421,6 +423,10 @@ function withoutSubtotal({ clock, idleSince, entries }: MarkedEntries, subtotal:
 function withSubtotal({ clock, idleSince, entries }: MarkedEntries, dot: Dot, from: FieldReader): MarkedEntries {
   const subtotal: Subtotal = { kind: 'subtotal', dot, start: from.u64(), total: `${readWholeDouble(from)}` };
   return { clock: clockWith(clock, [subtotal]), idleSince, entries: [...entries, subtotal] };
+}
+
+function readBase(from: FieldReader): Base {
+  return { at: from.u64(), kind: BASE_KINDS[from.u8()] ?? 'converted', bytes: from.bytes() };
 }
 
 function readReplaced(from: FieldReader): Replaced {

@@ -5,6 +5,8 @@ import { ROUND_DROP } from '../../../cluster/repair/tombstones/reap-request.js';
 import { isElement } from '../../../cluster/ring/address.js';
 import { EXCHANGE_PERIOD_MS } from '../../../cluster/sites/limits.js';
 import { SiteReaping } from '../../../cluster/sites/site-reaping.js';
+import { LOG } from '../../../cluster/storage/cache/waiters.js';
+import { IGNORE_RESULT } from '../../../cluster/wire/ignore-result.js';
 import { isCaughtUp } from '../checkers/leaks.js';
 import { call } from '../fixtures/connection.js';
 import { Scenario } from '../fixtures/scenario.js';
@@ -71,6 +73,67 @@ testHistories({
       await caughtUp(a, b);
       await a.advance(FREED_MS);
       await expectAt([a, b], 'hlen key', ':4');
+    },
+  },
+
+  'a header removes such a field although the leader has restarted since it merged the field': {
+    async run() {
+      const [a, b] = await removedDuringConversion();
+      await send(a, 'hset key kept 2');
+      await expectAt([b], 'hlen key', ':5');
+      await b.advance(1_000);
+      await restartAll(b);
+      await pass(a, b);
+      await expectAt([b], 'hlen key', ':4');
+    },
+  },
+
+  'the site that has removed such a field removes its late row before a write drops the base': {
+    async run() {
+      const [a, b] = await removedDuringConversion();
+      await send(a, 'hset key kept 2');
+      await send(a, 'hgetall key');
+      await expectAt([b], 'hlen key', ':5');
+      await b.advance(1_000);
+      await restartAll(b);
+      a.heal();
+      for (let second = 0; second < 60; second++) {
+        await send(a, `hset key kept ${second}`);
+        await a.advance(1_000);
+      }
+      await expectAt([a, b], 'hexists key removed', ':0');
+      await expectAt([a, b], 'hlen key', ':4');
+    },
+  },
+
+  'a new leader removes such a field long after the header is settled': {
+    async run() {
+      const [area, a, b] = await linkedSites([LARGE, { ...LARGE, nodes: 3 }]);
+      const leader = b.leaderOf('key');
+      const others = b.machines.filter((machine) => machine !== leader);
+      const passTo = async (site: Scenario, from: Scenario): Promise<void> => {
+        const rows = (await rowsByKey({ scenario: from, machines: from.machines })).get('key') ?? [];
+        for (const { node } of site.machines)
+          for (const { address, object } of rows) node?.replica.merge(address, object, LOG, IGNORE_RESULT);
+        await site.advance(10);
+      };
+      area.cut(a, b, FOREVER_MS);
+      await send(a, 'hset key removed 1 kept 1');
+      await send(b, 'hset key x 1 y 1 z 1');
+      await passTo(b, a);
+      await send(a, 'hdel key removed');
+      await passTo(a, b);
+      await send(a, 'hset key kept 2');
+      await expectAt([b], 'hlen key', ':5');
+      await b.advance(1_000);
+      // The sweeps of both leaders are behind.
+      for (const { node } of [leader, a.node(1)]) if (node) node.replica.elements.upkeep.due = function* () {};
+      a.heal();
+      await caughtUp(a, b);
+      await a.advance(FREED_MS);
+      leader.crash('process');
+      await b.advance(5_000);
+      assert.equal(await b.run(others[0], 'hlen', 'key'), ':4');
     },
   },
 
