@@ -1,4 +1,4 @@
-/** Pure functions that remove obsolete versions from element rows, for the sweep (`element-sweep.ts`). */
+/** Pure functions that remove obsolete versions from element rows, for the sweep (`row-sweep.ts`). */
 
 import { actorBytes } from '../versioning/actor.js';
 import type { Written } from '../versioning/codec.js';

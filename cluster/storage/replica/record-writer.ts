@@ -362,7 +362,7 @@ export class RecordWriter {
 
   /**
    * Replaces the entry's expired values with tombstones. Elements are skipped, because replicas would then disagree on
-   * the count; the key's leader deletes them (`element-sweep.ts`).
+   * the count; the key's leader deletes them (`field-sweep.ts`).
    */
   dropExpired(entry: Entry): void {
     const { record } = entry;
