@@ -22,6 +22,9 @@ import type { SweepSteps } from './sweep-steps.js';
 
 const NOTHING: VersionVector = new Map();
 
+/** A collection is `clean` if the local replica has a live header, and no rows that this header has logically deleted. */
+type Finding = 'clean' | 'suspect' | 'uncounted';
+
 export class CollectionVisits {
   constructor(
     private readonly node: QuorumDependencies,
@@ -57,11 +60,14 @@ export class CollectionVisits {
       await this.steps.deleteIfEmpty(owner);
       this.#dropSettledBase(owner);
     }
-    if (!(await this.#isCleanLocally(owner))) {
+    let finding = await this.#checkLocally(owner);
+    // A count costs less than a sweep, which locks the key, reads its header from a quorum and caches its rows.
+    if (finding === 'uncounted' && (await this.#recount(owner))) finding = await this.#checkLocally(owner);
+    if (finding !== 'clean') {
       if (this.steps.isLeader(owner)) await this.rows.sweep(owner);
       await this.#recount(owner);
-      // The first pass after a start sweeps every collection, and must not keep all their headers until it ends.
-      if (this.filter.hasSweptHeader(owner) && !this.pause.isStopped) await this.#isCleanLocally(owner);
+      // A pass may sweep many collections, and must not keep all their headers until it ends.
+      if (this.filter.hasSweptHeader(owner) && !this.pause.isStopped) await this.#checkLocally(owner);
     }
     if (!elements.upkeep.isDue(owner, this.node.world.clock.nowMs())) this.filter.forget(owner);
     elements.upkeep.pack(owner);
@@ -80,48 +86,47 @@ export class CollectionVisits {
     return isAbsorbed ? undefined : 'not absorbed';
   }
 
-  /** After a start or a flush, only a count can show that a collection is clean or gone. */
-  async #recount(owner: Address): Promise<void> {
+  /** After a start or a flush, only a count can show that a collection is clean or gone. Returns whether it counted. */
+  async #recount(owner: Address): Promise<boolean> {
     const { elements } = this.node.replica;
     const rows = elements.knownRows(owner) ?? GROWTH_ROWS_PER_STEP;
-    if (this.pause.isStopped || elements.knownSummary(owner) !== undefined || rows > RECOUNTED_ROWS_MAX) return;
+    if (this.pause.isStopped || elements.knownSummary(owner) !== undefined || rows > RECOUNTED_ROWS_MAX) return false;
     await this.steps.pace.run(rows, async () => this.pause.isStopped || elements.summary(owner).catch(storeFailure));
     await this.steps.pace.pay('flushing', Math.min(rows, elements.knownRows(owner) ?? rows), 0);
+    return !this.pause.isStopped;
   }
 
   #settledUpTo(owner: Address): number {
     return this.node.horizon.settling(owner, this.node.hybridClock.nowUs()).settled;
   }
 
-  /**
-   * Whether the local replica has a live collection header and no element rows that the header has logically deleted.
-   * The check does not count as an access for eviction.
-   */
-  #isCleanLocally(owner: Address): Promise<boolean> {
+  /** The check does not count as an access for eviction. */
+  #checkLocally(owner: Address): Promise<Finding> {
     return new Promise((resolve) => {
       this.node.replica.readWithoutCaching(owner, {
-        loaded: (_failure, header) => resolve(header !== undefined && this.#checkClean(owner, header)),
+        loaded: (_failure, header) => resolve(header === undefined ? 'suspect' : this.#check(owner, header)),
       });
     });
   }
 
-  #checkClean(owner: Address, header: ObjectBytes): boolean {
+  #check(owner: Address, header: ObjectBytes): Finding {
     const { replica, world } = this.node;
     const { elements } = replica;
     const nowMs = world.clock.nowMs();
     const newest = owningValue(this.node, owner, header, nowMs);
-    if (newest?.kind !== LARGE || !isLive(newest, nowMs)) return false;
+    if (newest?.kind !== LARGE || !isLive(newest, nowMs)) return 'suspect';
     const { hidden } = decodeHeader(newest.value);
     // On another replica, a command may be counting the rows under a newer header that it has from the leader.
     const isCurrent = siblingCount(header) === 1 && covers(hidden, elements.upkeep.peek(owner)?.hidden ?? NOTHING);
-    if (!isCurrent && !this.steps.isLeader(owner)) return false;
+    if (!isCurrent && !this.steps.isLeader(owner)) return 'suspect';
     elements.hide(owner, hidden);
-    if (elements.hasHidden(owner)) return false;
+    const notClean = elements.knownSummary(owner) === undefined ? 'uncounted' : 'suspect';
+    if (elements.hasHidden(owner)) return notClean;
     // If no row has siblings or is partly deleted, the counts prove that there is nothing to sweep.
     if (!isRegular(elements.extent(owner, replica.flushedUpTo(owner.db))))
-      return this.filter.wasSwept(owner, newest.value);
+      return this.filter.wasSwept(owner, newest.value) ? 'clean' : notClean;
     elements.upkeep.markClean(owner, this.#nextVisitMs(owner, header, nowMs));
-    return true;
+    return 'clean';
   }
 
   /** When time alone can give the sweep work in a clean collection. Concurrent headers are checked in every pass. */

@@ -198,7 +198,7 @@ export class Elements {
   }
 
   /**
-   * Whether the collection is known to have hidden elements: rows that its header has logically deleted but that are
+   * Whether the collection may have hidden elements: rows that its header has logically deleted but that are
    * still stored.
    */
   hasHidden(owner: Address): boolean {

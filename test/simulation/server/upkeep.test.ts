@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'ava';
 import { MerkleForest } from '../../../cluster/repair/anti-entropy/merkle-forest.js';
 import { SWEEP_PERIOD_MS } from '../../../cluster/repair/tombstones/limits.js';
+import { RowSweep } from '../../../cluster/repair/tombstones/row-sweep.js';
 import { DataSize } from '../../../cluster/storage/cache/data-size.js';
 import { ExpiryIndex } from '../../../cluster/storage/counts/expiry-index.js';
 import { KeyCounts } from '../../../cluster/storage/counts/key-counts.js';
@@ -86,6 +87,26 @@ test.serial('an idle collection stays packed and unvisited until it expires, is 
     await stage.sleep(1.5 * PASS_US);
     expectKeys([]);
   });
+});
+
+test.serial('after a restart, a clean collection is counted, but not swept', async (t) => {
+  const play = async (stage: Stage): Promise<void> => {
+    const [machine] = stage.origins;
+    await (await stage.connect()).call('HSET', 'idle', 'body', BODY);
+    await stage.sleep(4.5 * PASS_US);
+    await new Promise<void>((resolve) => machine.stop(resolve));
+    const swept: string[] = [];
+    stubMethod(t, RowSweep.prototype, 'sweep', async ({ key }) => void swept.push(key));
+    machine.start();
+    await stage.sleep(2.5 * PASS_US);
+    const [{ elements }] = replicasOf(stage);
+    t.deepEqual(
+      elements.owners().map((owner) => elements.knownSummary(owner)?.count),
+      [1],
+    );
+    t.deepEqual(swept, []);
+  };
+  await onHealthyCluster(1, 1, play, SINGLE);
 });
 
 test.serial('the sweep keeps up with deletions of many keys at the minimum background rate', async (t) => {
