@@ -9,7 +9,7 @@ import { SOURCES } from './setup.mjs';
 import { runAva } from './test-ava.mjs';
 import { entryPointOf, groupedEntryPoints, testFiles } from './test-groups.mjs';
 
-const USAGE = 'Usage: npm run test:long -- [--shard I/N] [--resume [--accept-changes]], or -- FILE…';
+export const USAGE = 'Usage: npm run test:long -- [--shard I/N] [--resume [--accept-changes]], or -- FILE…';
 const SEED_END = 2 ** 30;
 const GROUP_FILES_MAX = 20;
 const GROUPED_WEIGHT_MAX = 15;

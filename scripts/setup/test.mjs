@@ -9,7 +9,7 @@ import { portableEnvironment } from './portable-environment.mjs';
 import { SetupError } from './project.mjs';
 import { build } from './setup.mjs';
 import { runAva } from './test-ava.mjs';
-import { chooseSeed, LongRun, readLongOptions } from './test-long.mjs';
+import { chooseSeed, LongRun, readLongOptions, USAGE } from './test-long.mjs';
 import { runSuite } from './test-suites.mjs';
 import { ensureBun, ensureDeployTools, ensureReferenceSystems, ensureTestTools } from './test-tools.mjs';
 
@@ -29,6 +29,12 @@ const SUITES = {
 const suite = Object.keys(SUITES).find((name) => process.argv.includes(`--${name}`)) ?? 'portable';
 const isLong = suite === 'long';
 const args = process.argv.slice(2).filter((arg) => arg !== `--${suite}`);
+
+if (args.includes('--help')) {
+  const command = suite === 'portable' ? 'npm test' : `npm run test:${suite}`;
+  console.log(isLong ? USAGE : `Usage: ${command} -- [dist/test/PATH.test.js …] [OPTIONS OF AVA]`);
+  process.exit();
+}
 
 let passed = 0;
 let failed = 0;

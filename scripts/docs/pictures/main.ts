@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import type { Browser, Page } from 'playwright-core';
 import { openBrowser } from '../../harness/processes/browser.js';
+import { exitIfHelp } from '../../harness/processes/command-line.js';
 import { joiningNode, localNodes, type NodePorts, startAll } from '../../harness/processes/local-nodes.js';
 import { listenError } from '../../harness/processes/ports.js';
 import { removeDir } from '../../harness/processes/remove-dir.js';
@@ -24,10 +25,12 @@ const VIEWS = ['cluster', 'load', 'top', 'keys&key=cart:42', 'queues'];
 const MANUAL_WIDTH = 1160;
 const WIDTHS = [375, 820, 1280];
 
+await exitIfHelp(`Usage: npm run pictures -- [--base-port PORT] [--all DIRECTORY]
+  --base-port PORT   the first node's client port (7001)
+  --all DIRECTORY    also saves every view there, at three widths, in light and dark mode`);
 const { values: options } = parseArgs({
   options: {
     'base-port': { type: 'string', default: '7001' },
-    /** Output directory for extra screenshots of every view, at three widths, in light and dark mode. */
     all: { type: 'string' },
   },
 });

@@ -17,3 +17,10 @@ export function orUsage<T extends object>(options: T | string, usage: string): T
   process.exitCode = 1;
   return undefined;
 }
+
+/** Prints `usage` and ends the process, if the arguments ask for help. */
+export async function exitIfHelp(usage: string): Promise<void> {
+  if (!process.argv.includes(HELP)) return;
+  await new Promise((flushed) => process.stdout.write(`${usage}\n`, flushed));
+  process.exit();
+}

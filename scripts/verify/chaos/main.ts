@@ -2,24 +2,12 @@
  * Runs clients against a cluster of real processes while nodes are killed, stopped, frozen, partitioned and wiped, then
  * checks the cluster's guarantees. `workload.ts` defines the clients, `schedule.ts` the faults, and `verdict.ts` the
  * invariants.
- *
- * ```
- * npm run chaos -- --minutes 5            five nodes, about five minutes in total
- * npm run chaos -- --rolling              rolling outages, some longer than the tombstone grace period
- * npm run chaos -- --pauses               brief stalls of several nodes; no read may be stale
- * npm run chaos -- --elastic              nodes also join, leave and are replaced
- * npm run chaos -- --leads                one fault at a time, with transfers, appends and locks
- * npm run chaos -- --strict               strict keys under all faults must behave as on one server
- * npm run chaos -- --minutes 5 --seed 7   the seed fixes faults and keys, but not their timing
- * npm run chaos -- --keep                 keeps data and logs, and prints their location
- * ```
- *
- * Exits with 1 if a guarantee was violated.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { exitIfHelp } from '../../harness/processes/command-line.js';
 import { freePorts } from '../../harness/processes/ports.js';
 import { ELASTIC } from './elastic.js';
 import type { Mode } from './mode.js';
@@ -31,6 +19,19 @@ import { faultsMode } from './schedule.js';
 import { SINGLE_LEADER } from './single-leader.js';
 import { STRICT } from './strict.js';
 
+const USAGE = `Usage:
+  npm run chaos -- --minutes 5            five nodes, about five minutes in total
+  npm run chaos -- --rolling              rolling outages, some longer than the tombstone grace period
+  npm run chaos -- --pauses               brief stalls of several nodes; no read may be stale
+  npm run chaos -- --elastic              nodes also join, leave and are replaced
+  npm run chaos -- --leads                one fault at a time, with transfers, appends and locks
+  npm run chaos -- --strict               strict keys under all faults must behave as on one server
+  npm run chaos -- --minutes 5 --seed 7   the seed fixes faults and keys, but not their timing
+  npm run chaos -- --nodes 7              3 to 16 nodes
+  npm run chaos -- --keep-disks           wipes no disk
+  npm run chaos -- --keep                 keeps data and logs, and prints their location
+
+Exits with 1 if a guarantee was violated.`;
 const MS_PER_MINUTE = 60_000;
 const MODES = { elastic: ELASTIC, rolling: ROLLING, pauses: PAUSES, leads: SINGLE_LEADER, strict: STRICT };
 const NODES_MIN = 3;
@@ -93,6 +94,7 @@ async function main(): Promise<void> {
   }
 }
 
+await exitIfHelp(USAGE);
 try {
   await main();
 } catch (error) {
