@@ -9,7 +9,7 @@ import { STORAGE_KIND, storageKey } from '../storage/disk/layout.js';
 import { readRow, writeRows } from '../storage/disk/store-calls.js';
 import type { PatternCheck } from '../wire/handshake.js';
 import type { Peer } from '../wire/peer.js';
-import { queryPeer } from '../wire/peer-calls.js';
+import { isLinked, queryPeer } from '../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
 import {
   decodeState,
@@ -190,7 +190,7 @@ export class PlacementPatterns implements PatternCheck {
     store.write([{ key: ROW_KEY, value: bytes }], true, (error) => {
       if (error !== undefined) log.error({ reason: error.message }, 'could not store the placement patterns');
     });
-    const peers = [...this.#node.peers()].filter((peer) => peer.reachable());
+    const peers = [...this.#node.peers()].filter(isLinked);
     await Promise.all(peers.map((peer) => this.#exchange(peer, bytes)));
   }
 

@@ -7,6 +7,7 @@ import type { Failure } from '../failure.js';
 import type { NodeId } from '../ring/ring.js';
 import type { HybridClock } from '../versioning/hybrid-clock.js';
 import type { Peer } from '../wire/peer.js';
+import { isLinked } from '../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
 import {
   type ConfigRequest,
@@ -156,8 +157,7 @@ export class ReplicatedConfig {
   }
 
   #query<Reply>(peer: Peer, request: ConfigRequest, read: (body: Buffer) => Reply): Promise<QueryResult<Reply>> {
-    const isLinked = peer.reachable() || peer.isOnProbation();
-    if (!isLinked || this.#state.isStopped) return Promise.resolve('unreachable');
+    if (!isLinked(peer) || this.#state.isStopped) return Promise.resolve('unreachable');
     return this.#state.query(peer, () => encodeConfigRequest(request), read);
   }
 

@@ -10,6 +10,7 @@ import type { World } from '../ports/world.js';
 import type { NodeId } from '../ring/ring.js';
 import { DurableRow, type RowFormat } from '../storage/disk/durable-row.js';
 import type { Peer, QueryHandler } from '../wire/peer.js';
+import { isLinked } from '../wire/peer-calls.js';
 import { RETRY_MS } from './limits.js';
 
 export interface ReplicationDependencies {
@@ -54,8 +55,8 @@ export class ReplicatedState<State> {
     this.#row = new DurableRow(deps.store, owner.row, () => this.current, onSaved);
   }
 
-  reachablePeers(): Peer[] {
-    return [...this.deps.peers.values()].filter((peer) => peer.reachable());
+  linkedPeers(): Peer[] {
+    return [...this.deps.peers.values()].filter(isLinked);
   }
 
   /**
@@ -63,8 +64,8 @@ export class ReplicatedState<State> {
    * probation get it too, because they may already serve clients, but their failures do not count.
    */
   async broadcast(push: (peer: Peer) => Promise<QueryResult<boolean>>): Promise<Failure | undefined> {
-    const peers = this.reachablePeers();
-    const returning = [...this.deps.peers.values()].filter((peer) => peer.isOnProbation());
+    const peers = this.linkedPeers().filter((peer) => peer.reachable());
+    const returning = this.linkedPeers().filter((peer) => !peer.reachable());
     const [error, ...results] = await Promise.all([this.save(), ...[...peers, ...returning].map(push)]);
     if (error !== undefined) return { code: 'StoreFailed', reason: error.message };
     for (const [at, { address }] of peers.entries()) {
@@ -85,7 +86,7 @@ export class ReplicatedState<State> {
     if (this.current === before) return false;
     this.owner.onMerged(before, received);
     // The source may not reach all of this node's peers.
-    for (const peer of this.reachablePeers()) if (peer.id !== source) this.owner.syncWith(peer);
+    for (const peer of this.linkedPeers()) if (peer.id !== source) this.owner.syncWith(peer);
     return true;
   }
 

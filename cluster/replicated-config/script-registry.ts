@@ -9,7 +9,7 @@
  */
 
 import type { Peer } from '../wire/peer.js';
-import { queryPeer } from '../wire/peer-calls.js';
+import { isLinked, queryPeer } from '../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
 
 const FIND = 1;
@@ -89,7 +89,7 @@ export class ScriptRegistry {
   };
 
   async #queryAll(request: Buffer): Promise<Buffer[]> {
-    const peers = [...this.#peers.values()].filter((peer) => peer.reachable());
+    const peers = [...this.#peers.values()].filter(isLinked);
     const answers = await Promise.all(peers.map((peer) => queryPeer(peer, QUERY_KIND.scripts, request)));
     return answers.filter((answer): answer is Buffer => typeof answer !== 'string');
   }

@@ -13,7 +13,7 @@ import { type Store, StoreError } from '../ports/store.js';
 import { DISK_FORMAT, DISK_FORMAT_MIN, STORAGE_KIND, storageKey } from '../storage/disk/layout.js';
 import { readRow, writeRows } from '../storage/disk/store-calls.js';
 import type { Peer } from '../wire/peer.js';
-import { queryPeer } from '../wire/peer-calls.js';
+import { isLinked, queryPeer } from '../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
 import { FEATURE_VERSIONS, type Feature, type Features, VERSION_MAX, VERSION_MIN } from '../wire/versions.js';
 
@@ -164,7 +164,7 @@ export class Upgrade implements Features {
     // release still opens.
     if (this.#finalizedVersion !== NEW && version >= FEATURE_VERSIONS.extendedTypes)
       for (const peer of this.#peers?.values() ?? [])
-        if (peer.reachable()) void queryPeer(peer, QUERY_KIND.finalizedVersion, u16(version));
+        if (isLinked(peer)) void queryPeer(peer, QUERY_KIND.finalizedVersion, u16(version));
     this.#finalizedVersion = version;
     this.#store.write([{ key: FINALIZED_VERSION_KEY, value: u16(version) }], true, (error) => {
       if (error !== undefined) this.#log.warn({ reason: error.message }, 'could not persist the finalized upgrade');

@@ -15,6 +15,11 @@ export type CallError = 'unreachable' | 'timeout' | 'refused';
 /** The result of reading a peer's replica: the fingerprint matched, the key is missing, or a copy of the object. */
 export type ReplicaResult = 'same' | 'nothing' | Buffer;
 
+/** Whether a broadcast includes the peer. One on probation counts as down, but may already serve clients. */
+export function isLinked(peer: Peer): boolean {
+  return peer.reachable() || peer.isOnProbation();
+}
+
 /** Sends `object`, ignoring trailing bytes. Resolves to whether the peer merged it with the requested durability. */
 export function putTo(peer: Peer, address: Address, object: ObjectBytes, durability: Durability): Promise<boolean> {
   return new Promise((resolve) => {

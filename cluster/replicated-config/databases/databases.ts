@@ -200,9 +200,9 @@ export class Databases {
     return encodeResponse({ verdict, counter: this.#deps.hybridClock.last, state: this.#state.current });
   }
 
-  /** Merges the state and the hybrid clock of every reachable peer. */
+  /** Merges the state and the hybrid clock of every linked peer. */
   async #pullFromAll(): Promise<void> {
-    const pending = this.#state.reachablePeers().map((peer) => this.#sync(peer, IMMEDIATELY));
+    const pending = this.#state.linkedPeers().map((peer) => this.#sync(peer, IMMEDIATELY));
     for (const result of await Promise.all(pending)) {
       if (typeof result !== 'string') this.#deps.hybridClock.observe(result.counter);
     }

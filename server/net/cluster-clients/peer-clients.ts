@@ -4,7 +4,7 @@ import { decode, encode, prefixed } from '../../../cluster/bytes/codecs.js';
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { Peer } from '../../../cluster/wire/peer.js';
-import { queryPeer } from '../../../cluster/wire/peer-calls.js';
+import { isLinked, queryPeer } from '../../../cluster/wire/peer-calls.js';
 import { QUERY_KIND } from '../../../cluster/wire/queries.js';
 import { FEATURE_VERSIONS } from '../../../cluster/wire/versions.js';
 import type { ClientRegistry } from '../connection/client-registry.js';
@@ -47,7 +47,7 @@ export class PeerClients {
   locate(ids: readonly number[]): Promise<Peer[]> {
     const missing = new Set(ids.filter((id) => this.mayBeRemote(id)));
     const peers = [...this.node.peers.values()].filter(
-      (peer) => peer.reachable() && (peer.version() ?? 0) >= FEATURE_VERSIONS.clientIds,
+      (peer) => isLinked(peer) && (peer.version() ?? 0) >= FEATURE_VERSIONS.clientIds,
     );
     const holders: Peer[] = [];
     return new Promise((resolve) => {

@@ -1,6 +1,6 @@
 /** After a pause, a node serves clients while its peers still keep it on probation. It must miss no change then. */
 import test from 'ava';
-import type { Command } from './client.js';
+import type { Client, Command } from './client.js';
 import { onHealthyCluster } from './healthy-cluster.js';
 import type { Stage } from './stage.js';
 
@@ -65,3 +65,30 @@ for (const [name, setUp, change, probe, reply] of CHANGES)
         t.regex(`${error ?? value}`, reply, `${afterUs} µs`);
       });
   });
+
+/** Runs `play` just after a node has resumed, with a client of that node and of another. */
+function afterResuming(play: (resumed: Client, other: Client) => Promise<void>): Promise<void> {
+  return onHealthyCluster(3, 1, async (stage) => {
+    const [victim, other] = stage.origins;
+    stage.checksErrors = false;
+    victim.freeze(PAUSE_US);
+    await stage.sleep(PAUSE_US + 2 * HANDSHAKE_US);
+    await play(await stage.connect([victim]), await stage.connect([other]));
+  });
+}
+
+test.serial('a node that has just resumed shares its scripts, and follows SCRIPT FLUSH', (t) =>
+  afterResuming(async (resumed, other) => {
+    const sha = `${(await resumed.call('SCRIPT', 'LOAD', 'return 1')).value}`;
+    t.is((await other.call('EVALSHA', sha, 0)).value, 1);
+    await other.call('SCRIPT', 'FLUSH');
+    t.regex(`${(await resumed.call('EVALSHA', sha, 0)).error}`, /^NOSCRIPT/);
+  }),
+);
+
+test.serial('CLIENT KILL finds a client of a node that has just resumed', (t) =>
+  afterResuming(async (resumed, other) => {
+    const { value: id } = await resumed.call('CLIENT', 'ID');
+    t.is((await other.call('CLIENT', 'KILL', 'ID', `${id}`)).value, 1);
+  }),
+);
