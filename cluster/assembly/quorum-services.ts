@@ -72,7 +72,8 @@ export class QuorumServices {
         keyspaces,
         counters,
         strict: deps.strict,
-        writersMin: w,
+        // Some reads run at the leader too. A node that is alone is probably the one that is cut off.
+        quorumMin: Math.min(w, ...keyspaces.rows().map(({ r }) => Math.max(r, 2))),
         memberCount: () => membership.members().length,
         evicts: () => replica.space.isEvicting,
         lacksSpace: () => replica.health.isDiskShort,

@@ -42,8 +42,8 @@ interface SelectionDependencies extends ClaimDependencies, Omit<OwnEligibilityDe
   readonly routes: Routes;
   /** Undefined if membership is static. */
   readonly members: KnownMembers | undefined;
-  /** The minimum number of nodes needed for any write to succeed. */
-  readonly writersMin: number;
+  /** The fewest nodes that need leaders of their own. It is 1 only if a node is a write quorum alone. */
+  readonly quorumMin: number;
   /** Whether eviction is enabled. A cache that evicts may report any key as missing. */
   readonly evicts: () => boolean;
   /** The number of hints held for a node, or undefined until hints are loaded. */

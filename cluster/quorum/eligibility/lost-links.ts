@@ -18,8 +18,8 @@ interface LinkDependencies {
   readonly world: Pick<World, 'timers'>;
   readonly self: NodeId;
   readonly others: { get(id: NodeId): Peer | undefined; values(): Iterable<Peer> };
-  /** The minimum number of nodes needed for any write to succeed. */
-  readonly writersMin: number;
+  /** The fewest nodes that need leaders of their own. It is 1 only if a node is a write quorum alone. */
+  readonly quorumMin: number;
 }
 
 interface Revoker {
@@ -65,7 +65,7 @@ export class LostLinks {
     if (this.#lost.has(id)) return;
     this.#lost.add(id);
     this.#unsure.add(id);
-    const { others, self, writersMin } = this.deps;
+    const { others, self, quorumMin } = this.deps;
     const isOpen = (): boolean =>
       !peer.reachable() && others.get(id) === peer && this.revoker.isEligible(id) && !this.#isStopped;
     const investigators = isOpen() ? this.#investigatorsOf(id) : [];
@@ -88,7 +88,7 @@ export class LostLinks {
       const reachable = [...others.values()].filter((other) => other.reachable());
       const areSure = reachable.every((other) => responses[queried.indexOf(other)] === false);
       // Zones are ignored, because a side with too few of them still needs leaders for its reads.
-      if (areSure && canAcknowledge([{ id: self }, ...reachable], { w: writersMin })) {
+      if (areSure && canAcknowledge([{ id: self }, ...reachable], { w: quorumMin })) {
         this.revoker.revoke(id);
         break;
       }

@@ -79,7 +79,7 @@ export class EligibilityNode {
         counters: this.counters,
         hasHeavyKeys: (prefix) => prefix === 'heavy:',
         strict: () => ({ covers: () => this.isStrict, overlaps: () => this.isStrict }),
-        writersMin: W,
+        quorumMin: W,
         memberCount: () => nodes,
         evicts: () => false,
         lacksSpace: () => false,
