@@ -50,6 +50,8 @@ export abstract class Job {
   host: Peer | undefined;
   /** 'run' means that the job has run and has not been rolled back. */
   state: 'waiting' | 'run' | 'ended' = 'waiting';
+  /** Whether a run has written, even one that was rolled back. */
+  hasWritten = false;
   runs = 0;
   misses = 0;
   /** See `Tx.isOutdated`. */

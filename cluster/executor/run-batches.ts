@@ -250,6 +250,11 @@ export class BatchRunner {
       this.#end(exhausted, failure?.code === 'RowsChanged' ? failure : LEADER_GONE);
       return jobs;
     }
+    if (failure.code === 'WriteQuorumNotMet' && jobs[0].address !== undefined) {
+      // The reads of a busy key would otherwise fail with the writes of every batch.
+      const writers = jobs.filter((job) => job.hasWritten && isPending(job));
+      if (writers.length > 0) return [...this.#end(writers, beforeWriting(failure)), ...jobs];
+    }
     // The failure may concern only one job's keys or writes.
     const mayBeJobSpecific = jobs[0].address === undefined || failure.code === 'Refused' || isDiskFull(failure);
     return jobs.length > 1 && mayBeJobSpecific ? this.#oneByOne(jobs) : this.#end(jobs, beforeWriting(failure));

@@ -64,6 +64,7 @@ interface TxJob {
   readonly address: Address | undefined;
   readonly outdatedRuns: number;
   readonly state: 'waiting' | 'run' | 'ended';
+  hasWritten: boolean;
 }
 
 export class Tx implements Keys, CommandRun {
@@ -431,7 +432,7 @@ export class Tx implements Keys, CommandRun {
   mayWrite(slot: Slot): boolean {
     const refusal = this.batch.deps.quorum.site.writeRefusal(slot.address);
     if (refusal !== undefined) this.abortRun(refusal);
-    else slot.isWritten = true;
+    else slot.isWritten = this.job.hasWritten = true;
     return refusal === undefined;
   }
 
