@@ -122,7 +122,11 @@ export class CommitRows {
       return this.#encodeRows(slot, manyRows, dirty) ?? this.#encodeHeader(slot, dirty.length > 0);
     }
     const object = slot.current();
-    if (object === key.object || object === null) return undefined;
+    if (object === null) return undefined;
+    if (object === key.object) {
+      if (slot.isResent) this.rows.push({ address: slot.address, object, leader: slot.leader, base: object });
+      return undefined;
+    }
     if ('code' in object) return object;
     const value = commands && soleValue(object, COLLECTION);
     const withHistory = value === undefined ? 0 : siblingContentBytes(object, siblingsOffset(object));

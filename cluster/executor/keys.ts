@@ -166,6 +166,8 @@ export interface Keys {
   putMany(rows: readonly ClientPut[], done: PutsDone): void;
   /** Runs a read-modify-write. Updates of the same key are serialized. */
   modify<T>(address: Address, change: Update, state: T, done: ModifyDone<T>): void;
+  /** In a transaction: a write command has found nothing to change in this key. It still needs a write quorum. */
+  leaveUnchanged?(address: Address): void;
   /**
    * Returns the clock of a large collection's element rows, as far as this node knows it. In a transaction it is
    * complete.

@@ -71,6 +71,8 @@ export class Slot implements KeyContext, LargeKey, RemovedKey, RevisedKey {
   isAssumed = false;
   /** Whether a run has written the key, even one that was rolled back. */
   isWritten = false;
+  /** Whether the commit sends the key's object to a write quorum even if it is unchanged. */
+  isResent = false;
   /** The wall-clock time of the job that is using the slot. */
   nowMs = 0;
   /** The last run that has listed this slot among those that it uses. */

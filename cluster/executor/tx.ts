@@ -15,7 +15,7 @@ import { KEEPS_CHANGING } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
 import { COST_MS, expectWork, isLongWork } from '../ports/long-work.js';
 import type { ReadDone } from '../quorum/get.js';
-import { placementOf, unreachableQuorum } from '../quorum/key-placement.js';
+import { isPairEnough, placementOf, unreachableQuorum } from '../quorum/key-placement.js';
 import { beforeWriting, isDiskFull } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
 import { tryFastIncrement } from '../updates/increment.js';
@@ -288,6 +288,11 @@ export class Tx implements Keys, CommandRun {
     return (written && this.batch.write(slot, context, written, backdateUs)) ?? outcome;
   }
 
+  leaveUnchanged(address: Address): void {
+    const slot = this.#slot(address);
+    if (slot !== undefined) this.mayLeaveUnchanged(slot);
+  }
+
   elementsClock(address: Address): VersionVector {
     const slot = this.#slot(address);
     return slot !== undefined && hasAllRows(this, slot) ? slot.rowClock : new Map();
@@ -440,12 +445,14 @@ export class Tx implements Keys, CommandRun {
    * For a write command that finds nothing to change. Fails the whole job without a write quorum, because the command
    * may repeat one that too few replicas have stored, and its reply would acknowledge that.
    */
-  mayLeaveUnchanged({ address }: Slot): boolean {
+  mayLeaveUnchanged(slot: Slot): boolean {
     const { quorum, strict } = this.batch.deps;
-    const refusal = unreachableQuorum(quorum, address);
-    if (refusal === undefined || strict.covers(address)) return true;
-    this.abortRun(refusal);
-    return false;
+    if (strict.covers(slot.address)) return true;
+    const refusal = unreachableQuorum(quorum, slot.address);
+    if (refusal !== undefined) this.abortRun(refusal);
+    // A read shows only that two replicas have the value.
+    else if (!isPairEnough(quorum, slot.address)) slot.isResent = true;
+    return refusal === undefined;
   }
 
   /**

@@ -8,7 +8,7 @@ export function zoneOf({ targets }: Placement, id: NodeId): string | undefined {
   return targets.find((target) => target.id === id)?.zone;
 }
 
-function countZones(targets: readonly Target[]): number {
+export function countZones(targets: readonly Target[]): number {
   const zones = new Set(targets.map(({ zone }) => zone));
   zones.delete(undefined);
   return zones.size;

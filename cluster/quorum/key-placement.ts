@@ -2,10 +2,10 @@
 
 import type { Failure } from '../failure.js';
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
-import { lacksSecondMachine } from '../placement/machines.js';
+import { lacksSecondMachine, secondMachine } from '../placement/machines.js';
 import type { Placement } from '../placement/placement.js';
 import { countReachable, firstReachable, type Target } from '../placement/target.js';
-import { writableZones } from '../placement/zones.js';
+import { countZones, writableZones } from '../placement/zones.js';
 import type { Address } from '../ring/address.js';
 import type { PlacementDependencies, QuorumDependencies } from './dependencies.js';
 import { isDiskFull, isRetryable, type WriteQuorumFailure } from './outcome.js';
@@ -67,6 +67,15 @@ export function missingWriters(placement: Placement, keyspace: KeyspaceRow): Wri
   }
   if (!lacksSecondMachine(placement, keyspace)) return undefined;
   return { code: 'WriteQuorumNotMet', answered: 1, needed: 2, attempted: false, countsMachines: true };
+}
+
+/** Whether any two of the key's primaries are a write quorum. */
+export function isPairEnough(node: PlacementNode, address: Address): boolean {
+  const [placement, keyspace] = [placementOf(node, address), node.keyspaces.ofRow(address)];
+  const { n, sharedMachines, targets } = placement;
+  const { w, writeZones = 1 } = keyspace;
+  if (Math.min(w, n) > 2 || (writeZones > 1 && countZones(targets.slice(0, n)) < n)) return false;
+  return secondMachine(placement, keyspace) === 'ignored' || sharedMachines?.ofPrimaries === n;
 }
 
 /**

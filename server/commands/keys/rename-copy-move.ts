@@ -32,10 +32,14 @@ interface Transfer {
 
 function run(call: Call, transfer: Transfer, reply = (outcome: Outcome): Reply => (outcome === 'done' ? 1 : 0)): void {
   const { server, job } = call;
+  const { source, target, keepsSource } = transfer;
   // In an `EXEC` or a script, a later command may change the source.
   const isLast = !job.isNested;
-  runAtomically(call, [transfer.source, transfer.target], function* (tx) {
-    return reply(yield* transferKey(server, tx, transfer, isLast));
+  runAtomically(call, [source, target], function* (tx) {
+    const outcome = yield* transferKey(server, tx, transfer, isLast);
+    if (outcome !== 'done')
+      for (const address of keepsSource ? [target] : [source, target]) tx.leaveUnchanged?.(address);
+    return reply(outcome);
   });
 }
 

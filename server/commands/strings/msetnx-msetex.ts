@@ -1,6 +1,6 @@
 /** `MSETNX` and `MSETEX`: atomically set all keys or none. */
 
-import { chunksByBytes } from '../../../cluster/bytes/chunks.js';
+import { chunksByBytes, chunksOf } from '../../../cluster/bytes/chunks.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { NO_EXPIRY } from '../../../cluster/versioning/ttl.js';
@@ -82,7 +82,13 @@ function setAtomically(
         hasVisibleValue(server, addresses[at], object, keys.nowMs()) === (condition === 'present');
       return isMet;
     });
-    if (!isMet) return 0;
+    if (!isMet) {
+      for (const step of chunksOf(addresses, UNBATCHED_KEYS_MAX)) {
+        for (const address of step) keys.leaveUnchanged?.(address);
+        yield;
+      }
+      return 0;
+    }
     // Each pair is a write with its own events, unless a repeated key would become its own sibling.
     const lastPairs = new Map<string, Pair>();
     for (const pair of pairs) if (keepsSiblings(server, pair.address)) lastPairs.set(pair.address.name, pair);

@@ -11,6 +11,9 @@ const SETTLED_US = 400_000;
 const DETECTED_US = 10_000_000;
 const CUT_OFF_US = 600_000_000;
 const TAG = '{t}';
+const REPEAT_US = 20_000;
+const MANY = Array.from({ length: 600 }, (_, at) => at);
+const ALL_REPLICAS = { ...ROW, w: 3, sloppy: false };
 
 const WRITES: readonly ((key: string) => readonly [before: Command, write: Command])[] = [
   (key) => [
@@ -38,12 +41,32 @@ const WRITES: readonly ((key: string) => readonly [before: Command, write: Comma
     ['SADD', key, 'b'],
   ],
   (key) => [
+    ['SADD', key, ...MANY],
+    ['SREM', key, MANY[0]],
+  ],
+  (key) => [
     ['SADD', key, 'a'],
     ['SMOVE', key, `${key}:target`, 'a'],
   ],
   (key) => [
     ['XGROUP', 'CREATE', key, 'g', '$', 'MKSTREAM'],
     ['XGROUP', 'DESTROY', key, 'g'],
+  ],
+  (key) => [
+    ['SET', `${key}:other`, 1],
+    ['MSETNX', key, 1, `${key}:second`, 1],
+  ],
+  (key) => [
+    ['SADD', key, 'a'],
+    ['COPY', key, `${key}:target`],
+  ],
+  (key) => [
+    ['SET', key, 1],
+    ['MOVE', key, 1],
+  ],
+  (key) => [
+    ['SET', key, 1],
+    ['RENAME', key, `${key}:target`],
   ],
   (key) => [
     ['PFADD', key, 'a'],
@@ -70,7 +93,7 @@ const FAULTS = [
   {
     name: 'with W = N and one replica cut off',
     nodes: 3,
-    keyspace: { ...ROW, w: 3, sloppy: false },
+    keyspace: ALL_REPLICAS,
     others: {},
     insideOf: (stage: Stage): readonly Machine[] => stage.cluster.small.cluster.primariesOf(TAG, 2),
   },
@@ -123,3 +146,41 @@ for (const { name, nodes, keyspace, others, insideOf } of FAULTS) {
     await onHealthyCluster(nodes, SEED, play, keyspace, {}, others);
   });
 }
+
+/** Two of the three replicas are no write quorum, and the two that share a zone or machine stay connected. */
+const SILENCES = [
+  { name: 'W = N', keyspace: ALL_REPLICAS, others: {} },
+  { name: 'two replicas in one zone', keyspace: { ...ROW, writeZones: 2 }, others: { zones: 2 } },
+];
+
+for (const { name, keyspace, others } of SILENCES)
+  test.serial(
+    `with ${name}, a repeated write is not acknowledged before a silent replica counts as down`,
+    async (t) => {
+      const play = async (stage: Stage): Promise<void> => {
+        const { cluster, machines } = stage.cluster.small;
+        const inside = machines
+          .filter((one) => machines.some((other) => other !== one && cluster.zoneOf(one) === cluster.zoneOf(other)))
+          .slice(0, 2);
+        let tag = TAG;
+        while (!inside.includes(stage.leaderOf(tag))) tag = `{${stage.unique('t')}}`;
+        const casesOf = () =>
+          inside.flatMap((origin) => WRITES.map((of) => ({ origin, commands: of(stage.unique(tag)) })));
+        const [healthy, cases] = [casesOf(), casesOf()];
+        for (const { origin, commands } of [...healthy, ...cases]) await stage.callAt(origin, commands[0]);
+        stage.checksErrors = false;
+        for (const { origin, commands } of [...healthy, ...healthy])
+          t.regex((await stage.callAt(origin, commands[1])).error ?? '', /^$|no such key/);
+        await stage.sleep(SETTLED_US);
+        cutOff(stage, inside);
+        const repeated = cases.map(async ({ origin, commands: [, write] }) => {
+          const first = stage.callAt(origin, write);
+          await stage.sleep(REPEAT_US);
+          for (const { error, value } of await Promise.all([first, stage.callAt(origin, write)]))
+            t.regex(`${error ?? value}`, /^INDOUBT|^NOREPLICAS/, write.join(' '));
+        });
+        await Promise.all(repeated);
+      };
+      await onHealthyCluster(3, SEED, play, keyspace, {}, others);
+    },
+  );
