@@ -42,8 +42,8 @@ export function prefixesOf(rows: readonly KeyspaceRow[]): Prefixes {
 
 /**
  * Applies a local configuration change, from `before` to `now`, to the `shared` prefixes. Prefixes that the node never
- * configured are unaffected. A prefix stays strict while any of the `others` has it, so that one start with an old file
- * cannot disable it for the cluster.
+ * configured are unaffected. A key stays strict while it is strict at any of the `others`, so that one start with an
+ * old file cannot disable that for the cluster.
  */
 export function withChanges(
   shared: Prefixes,
@@ -57,7 +57,21 @@ export function withChanges(
   for (const [prefix, n] of shared) {
     if (n > 0 && !changed.get(prefix) && others.some((other) => other.get(prefix))) changed.set(prefix, n);
   }
+  for (const prefix of endedPrefixes(shared, normalize([...changed]))) {
+    if (!others.some((other) => nOfKey(other, prefix) > 0)) continue;
+    if (shared.has(prefix)) changed.set(prefix, nOfKey(shared, prefix));
+    else changed.delete(prefix);
+  }
+  // A strict prefix that stays keeps its exceptions.
+  for (const prefix of endedPrefixes(normalize([...changed]), shared)) {
+    if (shared.has(prefix) && nOfKey(now, prefix) === 0) changed.set(prefix, 0);
+  }
   return normalize([...changed]);
+}
+
+/** The prefixes whose keys are strict in `before`, but not in `after`. */
+export function endedPrefixes(before: Prefixes, after: Prefixes): string[] {
+  return [...before.keys(), ...after.keys()].filter((key) => nOfKey(before, key) > 0 && nOfKey(after, key) === 0);
 }
 
 export function areSame(one: Prefixes, other: Prefixes): boolean {

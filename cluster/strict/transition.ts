@@ -19,6 +19,7 @@ import type { TransitionStatus } from './queries.js';
 import {
   areSame,
   changedRules,
+  endedPrefixes,
   NO_PREFIXES,
   NO_RULES,
   nOfKey,
@@ -68,8 +69,8 @@ export class Transition implements Bootstrap {
   #unpublished: { readonly before: Prefixes; readonly now: Prefixes } | undefined;
   #own: Omit<TransitionStatus, 'configured'> = { rules: 0, steps: 0, blocker: '' };
   readonly #configured: Prefixes;
-  /** The prepared writes from before this start. */
-  readonly #reloaded: WeakSet<PreparedWrite>;
+  /** The prepared writes from before this start or a change of a link, whose coordinator may be gone. */
+  readonly #abandoned = new WeakSet<PreparedWrite>();
 
   /** Throws `MalformedFields`. */
   constructor(
@@ -81,7 +82,11 @@ export class Transition implements Bootstrap {
     const [before, now] = [row === undefined ? NO_PREFIXES : decode(PREFIXES, row), prefixesOf(node.keyspaces.rows())];
     this.#unpublished = areSame(before, now) ? undefined : { before, now };
     this.#configured = now;
-    this.#reloaded = new WeakSet(parts.prepares());
+    const abandonAll = (): void => {
+      for (const prepare of parts.prepares()) this.#abandoned.add(prepare);
+    };
+    abandonAll();
+    node.peers.onAdded((peer) => peer.onReachableChange(abandonAll));
     parts.replicatedConfig.onUpdate(() => this.#read());
     node.rpc.on(node.queries.turning, () => ({
       ...this.#own,
@@ -101,7 +106,8 @@ export class Transition implements Bootstrap {
 
   /** The strict prefixes, including locally configured ones that are not published yet. */
   get prefixes(): Prefixes {
-    return withChanges(this.#rules.wanted, NO_PREFIXES, this.#unpublished?.now ?? NO_PREFIXES);
+    const { wanted } = this.#rules;
+    return withChanges(wanted, NO_PREFIXES, this.#unpublished?.now ?? NO_PREFIXES, [wanted]);
   }
 
   /**
@@ -113,11 +119,11 @@ export class Transition implements Bootstrap {
     const inForce = this.#inForce;
     const hadOtherN = (key: string): boolean =>
       inForce.some((prefixes) => ![0, this.node.keyspaces.of(key).n].includes(nOfKey(prefixes, key)));
-    // Writes go on until the keys stop being strict, but only those from before the start lack a coordinator.
+    // Writes go on until the keys stop being strict, so only those that may lack a coordinator are awaited.
     const isEnding = (key: string): boolean => nOfKey(wanted, key) > 0 && nOfKey(this.#configured, key) === 0;
     return this.parts.prepares().some((prepare) => {
       const keys = prepare.rows.flatMap(({ address }) => (this.isObsolete(prepare, address) ? [] : ownerKey(address)));
-      return keys.some(hadOtherN) || (this.#reloaded.has(prepare) && keys.some(isEnding));
+      return keys.some(hadOtherN) || (this.#abandoned.has(prepare) && keys.some(isEnding));
     });
   }
 
@@ -203,11 +209,11 @@ export class Transition implements Bootstrap {
     const isKnown =
       absent === undefined || (id !== 0 && others.length > 0 && others.every(({ rules }) => rules === id));
     const { before, now } = this.#unpublished ?? {};
-    // Removing a prefix also needs every node, to confirm that none still configures it.
-    const removesPrefix = [...(before ?? [])].some(([prefix, n]) => n > 0 && !now?.get(prefix));
-    if (before && now && (removesPrefix ? absent === undefined : isKnown)) {
+    // Ending strict mode for any key also needs every node, to confirm that none still configures it.
+    const mayEnd = before && now && this.#mayEnd(before, now);
+    if (before && now && (mayEnd ? absent === undefined : isKnown)) {
       const [resolving] = [...all].find(([, status]) => status?.blocker === RESOLVING) ?? [];
-      if (removesPrefix && resolving !== undefined) return `${this.#nameOf(resolving)} is ${RESOLVING}`;
+      if (mayEnd && resolving !== undefined) return `${this.#nameOf(resolving)} is ${RESOLVING}`;
       return this.#publishConfigured(
         before,
         now,
@@ -232,6 +238,13 @@ export class Transition implements Bootstrap {
     return `${this.#nameOf(slowest)} is at step ${steps + 1} of ${STEPS.length}, ${status?.blocker || STEPS[steps]}`;
   }
 
+  /** Whether a local change removes a strict prefix, or makes other keys stop being strict. */
+  #mayEnd(before: Prefixes, now: Prefixes): boolean {
+    const { wanted } = this.#rules;
+    if ([...before].some(([prefix, n]) => n > 0 && !now.get(prefix))) return true;
+    return endedPrefixes(wanted, withChanges(wanted, before, now)).length > 0;
+  }
+
   /** Returns whether the step is done. */
   async #step(rules: number, steps: number): Promise<boolean> {
     const blocker = await [() => this.#drainWrites(), () => this.#hintsLeft(), () => this.#compare()][steps]();
@@ -241,8 +254,11 @@ export class Transition implements Bootstrap {
 
   async #drainWrites(): Promise<string> {
     const { disk, table, keyspaces, writes } = this.node;
-    const other = [...this.#rules.wanted].find(([prefix, n]) => n > 0 && keyspaces.of(prefix).n !== n);
-    if (other !== undefined) return `where the strict keys do not have N = ${other[1]}`;
+    const { wanted } = this.#rules;
+    for (const prefix of [...wanted.keys(), ...keyspaces.rows().map((row) => row.prefix)]) {
+      const n = nOfKey(wanted, prefix);
+      if (n > 0 && keyspaces.of(prefix).n !== n) return `where the strict keys do not have N = ${n}`;
+    }
     if (this.parts.evicts()) return 'where keys are evicted';
     await new Promise<void>((resolve) =>
       table.whenUnlocked(

@@ -5,6 +5,7 @@ import { isFailure } from '../fixtures/reply-text.js';
 import type { Scenario } from '../fixtures/scenario.js';
 import { ROW } from '../fixtures/small-cluster.js';
 import type { Machine } from '../world/machine.js';
+import { DB } from '../world/row-name.js';
 import { deliverAll, deliverOnlyTo, refuse, settle, strictScenario } from './strict-setup.js';
 
 const KEYS = Array.from({ length: 8 }, (_, at) => `k:${at}`);
@@ -22,6 +23,10 @@ function restart(machines: readonly Machine[], keyspaces: readonly KeyspaceRow[]
     machine.options = { ...machine.options, keyspaces };
     machine.start();
   }
+}
+
+function isStrictAt({ node }: Machine, key: string): boolean {
+  return node?.strict.covers(node.routes.partitioner.addressOf(DB, Buffer.from(key))) ?? true;
 }
 
 /** Repeats the command until it is not refused. */
@@ -70,6 +75,71 @@ test.serial('a prepared write is read after a rolling restart lowers N', async (
   }
   for (const key of KEYS) t.is(await answerOf(scenario, 'GET', key), key);
   await settle(scenario);
+});
+
+const OUTER = row('k', 3);
+const ENDINGS: readonly (readonly [string, after: KeyspaceRow[]])[] = [
+  ['removes the strict prefix', [PLAIN]],
+  ['adds a plain prefix inside the strict one', [row('k:', 3, false), OUTER, PLAIN]],
+];
+
+for (const [change, after] of ENDINGS)
+  test.serial(
+    `keys stay strict to the end of a rolling restart that ${change}, and its last write is read`,
+    async (t) => {
+      t.teardown(deliverAll);
+      const scenario = await strictScenario({ nodes: 4, rows: [OUTER, PLAIN], isElastic: true });
+      const [key, ...primaries] = scenario.key('k:');
+      const last = scenario.another(...primaries);
+      for (const machine of primaries) {
+        restart([machine], after);
+        await scenario.advance(2_000);
+      }
+      t.true(scenario.machines.every((machine) => isStrictAt(machine, key)));
+      deliverOnlyTo([], 'apply');
+      t.is(await scenario.run(last, 'SET', key, 'v'), '+OK');
+      restart([last], after);
+      refuse('fate');
+      await scenario.advance(3_000);
+      t.true(scenario.machines.every((machine) => isStrictAt(machine, key)));
+      deliverAll();
+      await scenario.until('the end of strict mode', () => !isStrictAt(scenario.node(1), key));
+      t.is(await answerOf(scenario, 'GET', key), 'v');
+    },
+  );
+
+test.serial('a prepared write is read after its keys get a plain prefix, and then another N', async (t) => {
+  t.teardown(deliverAll);
+  const scenario = await strictScenario({ nodes: 3, rows: [OUTER, PLAIN], isElastic: true });
+  deliverOnlyTo([], 'apply');
+  t.is(await scenario.run(scenario.node(1), 'SET', 'k:0', 'v'), '+OK');
+  restart(scenario.machines, [row('k:', 3, false), OUTER, PLAIN]);
+  refuse('fate');
+  await scenario.advance(10_000);
+  restart(scenario.machines, [row('k:', 2, false), OUTER, PLAIN]);
+  t.is(await answerOf(scenario, 'GET', 'k:0'), 'v');
+  await scenario.until('the end of strict mode', () => !isStrictAt(scenario.node(1), 'k:0'));
+  t.is(await answerOf(scenario, 'GET', 'k:0'), 'v');
+});
+
+test.serial('a plain prefix stays plain while a rolling restart removes the strict one around it', async (t) => {
+  const inner = row('k:', 3, false);
+  const scenario = await strictScenario({ nodes: 3, rows: [inner, OUTER, PLAIN], isElastic: true });
+  restart([scenario.node(1)], [inner, PLAIN]);
+  await scenario.advance(2_000);
+  t.false(scenario.machines.some((machine) => isStrictAt(machine, 'k:0')));
+});
+
+test.serial('the keys of a removed plain prefix become strict only once all nodes give them the same N', async (t) => {
+  const after = [OUTER, row('', 1, false)];
+  const scenario = await strictScenario({ nodes: 3, rows: [row('k:', 1, false), ...after], isElastic: true });
+  const key = scenario.keyLedBy(scenario.node(3), 'k:');
+  t.is(await scenario.run(scenario.node(1), 'SET', key, 'v'), '+OK');
+  restart(scenario.machines.slice(0, 2), after);
+  await scenario.advance(5_000);
+  t.regex(await scenario.run(scenario.node(1), 'GET', key), /do not have N = 3/);
+  restart([scenario.node(3)], after);
+  t.is(await answerOf(scenario, 'GET', key), 'v');
 });
 
 test.serial('a search finds prepared writes after N is raised', async (t) => {

@@ -31,6 +31,15 @@ test('a node changes only the prefixes that its own configuration has changed', 
   t.deepEqual(withChanges(NO_PREFIXES, LOCKS, LOCKS), NO_PREFIXES);
 });
 
+test('a non-strict prefix takes effect inside a strict one only once no other node has its keys strict', (t) => {
+  const loose = new Map([['lock:loose:', 0], ...LOCKS]);
+  t.deepEqual(withChanges(LOCKS, LOCKS, loose, [loose, LOCKS]), LOCKS);
+  t.deepEqual(withChanges(LOCKS, LOCKS, loose, [loose, loose]), loose);
+  t.deepEqual(withChanges(loose, loose, LOCKS, [loose]), LOCKS);
+  t.deepEqual(withChanges(loose, loose, NO_PREFIXES, [loose]), loose);
+  t.deepEqual(withChanges(loose, loose, NO_PREFIXES, [NO_PREFIXES]), NO_PREFIXES);
+});
+
 test('voters are bootstrapped again only if no prefix with their N stayed strict', (t) => {
   const first = changedRules(NO_RULES, true, LOCKS, 10);
   t.is(changedRules(first, true, new Map([['money:', 3]]), 20).bootstrapped.get(3), 10);
