@@ -12,13 +12,12 @@ import { MembershipRows } from './membership/membership-rows.js';
 import { checkStandalone, openMembership } from './membership/open-membership.js';
 import { type NodeOptions, wireOf } from './options.js';
 import { openKeyspaceRecord } from './placement/keyspaces/keyspace-record.js';
-import { keyspaceText } from './placement/keyspaces/keyspace-text.js';
 import { Keyspaces } from './placement/keyspaces/keyspaces.js';
 import { PlacementPatterns } from './placement/placement-patterns.js';
 import type { Store } from './ports/store.js';
 import type { World } from './ports/world.js';
 import { BUSY_QUERY } from './quorum/eligibility/eligibility-message.js';
-import { MerkleForest } from './repair/anti-entropy/merkle-forest.js';
+import { MerkleForest, savedNsIn } from './repair/anti-entropy/merkle-forest.js';
 import { loadSyncRecord, type SyncRecord } from './repair/anti-entropy/sync-record.js';
 import { resetIncomingTransfers } from './repair/rebalance/transfer-rows.js';
 import { type DerivedKeys, loadClusterKeys } from './replicated-config/cluster-keys.js';
@@ -139,7 +138,9 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
   ]);
   const keyspaces = new Keyspaces(options.keyspaces);
   const forest = new MerkleForest(partitionCount, keyspaces);
-  if (identity.shutdownState !== undefined) forest.restore(decodeShutdownState(identity.shutdownState).trees);
+  const trees = identity.shutdownState && decodeShutdownState(identity.shutdownState).trees;
+  if (trees !== undefined) forest.restore(trees);
+  const savedNs = trees === undefined ? [] : savedNsIn(trees);
   await removeSavedTrees(store);
   if (mayQuarantine) await resetIncomingTransfers(store, world.log);
   const [strict, strictRules, keys] = await Promise.all([
@@ -154,7 +155,7 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
     strictRules,
     keys,
     syncRecord: await loadSyncRecord(store),
-    otherKeyspaces: await openKeyspaceRecord(store, keyspaceText(options.keyspaces), membership.nodes().length === 1),
+    otherKeyspaces: await openKeyspaceRecord(store, keyspaces, savedNs, membership.nodes().length === 1),
     sites: options.site === undefined && !mayJoin ? UNLINKED : await loadSiteState(store),
     databases: await loadDatabases(store, world.log),
     libraries: await loadConfigState(store, 'libraries'),

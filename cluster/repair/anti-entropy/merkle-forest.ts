@@ -202,6 +202,12 @@ export class MerkleForest implements RecordObserver {
   }
 }
 
+/** The N of each keyspace under which trees were saved, longest prefix first. Empty if none were. */
+export function savedNsIn(saved: Buffer): [prefix: string, n: number][] {
+  const basis = readFields(saved, (from) => from.text());
+  return basis === undefined ? [] : JSON.parse(Buffer.from(basis, 'latin1').toString())[2];
+}
+
 /** A fingerprint of 0 means that the key is absent. */
 function applyChange(tree: MerkleTree, hash: number, before: number, after: number): void {
   if (before !== 0 && after !== 0) tree.replace(hash, before, after);

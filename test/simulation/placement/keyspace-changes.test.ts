@@ -4,6 +4,7 @@
  */
 import test from 'ava';
 import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
+import { STORAGE_KIND, storageKey } from '../../../cluster/storage/disk/layout.js';
 import { byMode, SEED } from '../../run-mode.js';
 import { isFailure } from '../fixtures/reply-text.js';
 import { Scenario } from '../fixtures/scenario.js';
@@ -16,6 +17,7 @@ const KEYS = 8;
 const ELEMENTS_SMALL_MAX = 4;
 const FILLED_MS_MAX = 60_000;
 const SETTLE_MS = 3_000;
+const RECORD_ROW = storageKey(STORAGE_KIND.meta, 0, 0, 'keyspaces').toString('latin1');
 
 const quorums = (n: number, r: number, w: number, prefix = 'k:'): KeyspaceRow => ({ ...DEFAULT, prefix, n, r, w });
 const CHANGES: readonly (readonly [string, before: KeyspaceRow[], after: KeyspaceRow[]])[] = [
@@ -214,3 +216,26 @@ for (const strict of [false, true]) {
     for (const key of keys) t.is(await scenario.run(scenario.node(1), 'GET', key), key);
   });
 }
+
+test.serial('no key is missing if N is raised in the same full stop as an upgrade from 1.2.0', async (t) => {
+  const keyspaces = [{ ...DEFAULT, sloppy: false }];
+  const before = [{ ...quorums(1, 1, 1), sloppy: false }, ...keyspaces];
+  const scenario = await Scenario.begin(before, 5, { isElastic: true, partitionCount: 64 });
+  await scenario.advance(SETTLE_MS);
+  const keys = Array.from({ length: KEYS }, () => scenario.keyLedBy(scenario.node(5), 'k:'));
+  for (const key of keys) await scenario.run(scenario.node(1), 'SET', key, key);
+  await scenario.waitFor(Promise.all(scenario.machines.map((each) => new Promise<void>((done) => each.stop(done)))));
+  for (const machine of scenario.machines) {
+    const disk = machine.snapshotDisk();
+    for (const rows of [disk.rows, disk.synced]) t.true(rows.delete(RECORD_ROW));
+    machine.replaceDisk(disk);
+    machine.options = { ...machine.options, keyspaces };
+  }
+  for (const machine of scenario.machines.slice(0, -1)) machine.start();
+  await scenario.advance(2 * SETTLE_MS);
+  t.regex(await scenario.run(scenario.node(1), 'GET', keys[0]), /^-CLUSTERDOWN/);
+  scenario.node(5).start();
+  await scenario.until('a start', () => scenario.machines.every(({ node }) => node && !node.readiness.check()));
+  for (const [at, key] of keys.entries()) t.is(await scenario.run(scenario.machines[at % 4], 'GET', key), key);
+  await scenario.until('the fill', () => scenario.machines.every(({ node }) => node?.quorumChanges.isActive === false));
+});
