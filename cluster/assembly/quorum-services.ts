@@ -70,6 +70,7 @@ export class QuorumServices {
         members: base.gossip,
         placementOf: (address) => routes.placement(address.partition, keyspaces.ofRow(address).n),
         keyspaces,
+        quorumChanges: base.quorumChanges,
         counters,
         strict: deps.strict,
         // Some reads run at the leader too. A node that is alone is probably the one that is cut off.

@@ -22,12 +22,11 @@ interface Report {
 const NONE: readonly never[] = [];
 
 export class QuorumChanges {
-  /** Called when `version` has grown. */
-  onChange: () => void = () => undefined;
   /** Grows whenever other writes may have begun or ended, which voids a fill in progress. */
   version = 0;
   readonly text: string;
   readonly #reports = new Map<NodeId, Report>();
+  readonly #listeners: (() => void)[] = [];
   #unfilled: readonly string[];
   /** The configurations that this node or any peer has yet to be filled for. */
   #others: readonly Keyspaces<Quorums>[] = NONE;
@@ -63,6 +62,18 @@ export class QuorumChanges {
   /** Whether a peer still runs such a configuration, so that a fill would not last. */
   get hasOtherWriters(): boolean {
     return this.#reports.values().some(({ current }) => this.#unfilled.includes(current));
+  }
+
+  /** The prefixes whose keys have another N in any configuration that a node has yet to be filled for. */
+  get prefixesWithOtherN(): readonly string[] {
+    if (this.#others.length === 0) return NONE;
+    const hasOtherN = (key: string): boolean => this.#ofKey(key).some(({ own, other }) => own.n !== other.n);
+    return [...new Set(prefixesOf(this.keyspaces, ...this.#others))].filter(hasOtherN);
+  }
+
+  /** The listener is called when those configurations have changed. */
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
   }
 
   /** HOT PATH. Whether a quorum of the row's keyspace may miss an acknowledged write. */
@@ -136,7 +147,7 @@ export class QuorumChanges {
     this.#signature = signature;
     this.#others = texts.flatMap((text) => keyspacesIn(text) ?? []);
     this.version++;
-    this.onChange();
+    for (const listener of this.#listeners) listener();
   }
 
   #ofKey(key: string): QuorumChange[] {

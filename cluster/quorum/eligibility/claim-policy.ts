@@ -2,10 +2,11 @@
 
 import type { Counters } from '../../counters.js';
 import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
+import type { QuorumChanges } from '../../placement/keyspaces/quorum-changes.js';
 import type { Placement } from '../../placement/placement.js';
 import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
-import { claimablePrefix, type LiveClaim, SEPARATOR } from './claims.js';
+import { claimablePrefix, type LiveClaim, overlapsAny, SEPARATOR } from './claims.js';
 import type { LeaderView, ProgramKey } from './leader-view.js';
 import { CLAIM } from './limits.js';
 import { PrefixTraffic } from './prefix-traffic.js';
@@ -14,6 +15,7 @@ import { RecurringKeys } from './recurring-keys.js';
 export interface ClaimDependencies {
   readonly self: NodeId;
   readonly keyspaces: Keyspaces;
+  readonly quorumChanges: Pick<QuorumChanges, 'onChange' | 'prefixesWithOtherN'>;
   readonly counters: Pick<Counters, 'prefix_claims' | 'prefix_releases'>;
   readonly placementOf: (address: Address) => Placement;
   /** Whether this replica has a collection of at least `CLAIM.heavyRows` rows under the prefix. */
@@ -163,8 +165,9 @@ export class ClaimPolicy {
 
   /** Only the claimant checks the quorums, so nodes agree on the leader even while their configurations differ. */
   #isAllowed(prefix: string): boolean {
-    const { hasWordClaims, keyspaces, strict } = this.deps;
+    const { hasWordClaims, keyspaces, quorumChanges, strict } = this.deps;
     if (!prefix.endsWith(SEPARATOR) && !hasWordClaims()) return false;
+    if (overlapsAny(prefix, quorumChanges.prefixesWithOtherN)) return false;
     const rows = [keyspaces.of(prefix), ...keyspaces.rows().filter((row) => row.prefix.startsWith(prefix))];
     return prefix !== '' && rows.every(({ n, r, w }) => r + w > n) && !strict().overlaps(prefix);
   }

@@ -22,6 +22,11 @@ export function claimablePrefix(keys: readonly string[]): string {
   return WORD_CHARACTER.test(start) ? start : '';
 }
 
+/** Whether a key can begin with both the prefix and one of the `others`. */
+export function overlapsAny(prefix: string, others: readonly string[]): boolean {
+  return others.some((other) => other.startsWith(prefix) || prefix.startsWith(other));
+}
+
 export interface Claim {
   /** Binary string. It applies to all databases. */
   readonly prefix: string;
@@ -35,7 +40,7 @@ export interface ClaimList {
   readonly list: readonly Claim[];
   /** Set while the node leads only a part of its partitions (`shares.ts`). */
   readonly share?: number | undefined;
-  /** Set with a share that does not apply to all keys. It is the same throughout an epoch. */
+  /** Set with a share that does not apply to all keys. */
   readonly scope?: ShareScope | undefined;
 }
 

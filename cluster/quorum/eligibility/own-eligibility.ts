@@ -1,21 +1,24 @@
 /** Decides what this node declares about itself: when it is eligible, and with which share and claims. */
 import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
+import type { QuorumChanges } from '../../placement/keyspaces/quorum-changes.js';
 import type { Timer } from '../../ports/timers.js';
 import type { World } from '../../ports/world.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { HybridClock } from '../../versioning/hybrid-clock.js';
 import { RECOVERY_DETECTION_MS } from '../../wire/limits.js';
+import { overlapsAny } from './claims.js';
 import type { EligibilityTable, EligibilityUpdate } from './eligibility-table.js';
 import { ELIGIBLE_DELAY_MS, LINK_POLL_MS, STEP_DOWN_MS } from './limits.js';
 import { OwnShare } from './own-share.js';
 import type { PeerStates } from './peer-states.js';
-import { shareScopeOf } from './shares.js';
+import { type ShareScope, shareScopeOf } from './shares.js';
 
 export interface OwnEligibilityDependencies {
   readonly world: Pick<World, 'clock' | 'timers'>;
   readonly self: NodeId;
   readonly hybridClock: HybridClock;
   readonly keyspaces: Pick<Keyspaces, 'rows'>;
+  readonly quorumChanges: Pick<QuorumChanges, 'onChange' | 'prefixesWithOtherN'>;
   /** How many nodes are on the ring. */
   readonly memberCount: () => number;
   /** Whether the disk is nearly full. */
@@ -43,11 +46,13 @@ export class OwnEligibility {
     private readonly peers: PeerStates,
     private readonly publish: (update: EligibilityUpdate) => void,
   ) {
-    this.share = new OwnShare(shareScopeOf(deps.keyspaces.rows()), deps.hasShareScopes);
+    this.share = new OwnShare(this.#scope(), deps.hasShareScopes);
   }
 
   /** See `LeaderSelection.start`. */
   start(isUnready: () => boolean, isGradual: boolean): void {
+    this.share.scope = this.#scope();
+    this.deps.quorumChanges.onChange(() => this.#reviewScope());
     if (isGradual && this.share.isAllowed) this.#beginRamp();
     this.#isUnready = isUnready;
     this.#becomeEligible();
@@ -85,8 +90,9 @@ export class OwnEligibility {
   }
 
   setSlow(isSlow: boolean): void {
-    if (!this.share.isAllowed || this.#isStopped) return;
-    this.share.withhold('slow', isSlow);
+    if (this.#isStopped) return;
+    this.share.withhold('slow', isSlow && this.share.isAllowed);
+    if (!this.share.isAllowed) return;
     if (isSlow) this.setClaims([]);
     else this.#beginRamp();
   }
@@ -124,6 +130,20 @@ export class OwnEligibility {
     }
     const isUrgent = this.table.eligible().length === 0 && this.peers.hasStableLink;
     this.#becomeEligibleLater(isUrgent ? 0 : ELIGIBLE_DELAY_MS);
+  }
+
+  #scope(): ShareScope | undefined {
+    return shareScopeOf(this.deps.keyspaces.rows(), this.deps.quorumChanges.prefixesWithOtherN);
+  }
+
+  /** A share or claim could move a key to a node that is no primary under its other N, and so give it two leaders. */
+  #reviewScope(): void {
+    if (this.#isStopped) return;
+    const { claimed, share } = this;
+    const wasReduced = share.announced.share !== undefined;
+    share.scope = this.#scope();
+    const kept = claimed.filter((prefix) => !overlapsAny(prefix, this.deps.quorumChanges.prefixesWithOtherN));
+    if (wasReduced || share.announced.share !== undefined || kept.length < claimed.length) this.setClaims(kept);
   }
 
   #beginRamp(): void {

@@ -13,7 +13,7 @@ export class OwnShare {
 
   /** `hasScopes` returns whether every node understands a share that applies to only some keyspaces. */
   constructor(
-    private readonly scope: ShareScope | undefined,
+    public scope: ShareScope | undefined,
     private readonly hasScopes: () => boolean,
   ) {}
 
@@ -28,7 +28,8 @@ export class OwnShare {
 
   /** The fields of an announcement. `share` is undefined if it is the full one. */
   get announced(): Pick<ClaimList, 'share' | 'scope'> {
-    const share = this.isWithheld ? 0 : (this.#ramp?.share ?? this.#relief);
+    const reduced = this.isWithheld ? 0 : (this.#ramp?.share ?? this.#relief);
+    const share = this.isAllowed ? reduced : undefined;
     return { share, scope: share === undefined ? undefined : this.scope };
   }
 

@@ -25,9 +25,15 @@ export function isHealthyShare(share: number | undefined): boolean {
  */
 export type ShareScope = readonly { readonly prefix: string; readonly applies: boolean }[];
 
-/** A share applies where R + W > N, so that a new leader sees earlier writes. Undefined if that is everywhere. */
-export function shareScopeOf(rows: readonly KeyspaceRow[]): ShareScope | undefined {
-  const scope = rows.map(({ prefix, n, r, w }) => ({ prefix, applies: r + w > n }));
+/**
+ * A share applies where R + W > N, so that a new leader sees earlier writes, except under the `excluded` prefixes.
+ * Undefined if it applies everywhere.
+ */
+export function shareScopeOf(rows: readonly KeyspaceRow[], excluded: readonly string[]): ShareScope | undefined {
+  const scope = [
+    ...excluded.map((prefix) => ({ prefix, applies: false })),
+    ...rows.flatMap(({ prefix, n, r, w }) => (excluded.includes(prefix) ? [] : { prefix, applies: r + w > n })),
+  ].sort((one, other) => other.prefix.length - one.prefix.length);
   return scope.every(({ applies }) => applies) ? undefined : scope;
 }
 

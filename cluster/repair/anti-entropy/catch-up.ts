@@ -103,7 +103,7 @@ export class CatchUp implements BackgroundTask {
     this.deps.leaders.onEligible(() => this.#begin());
     this.#begin();
     this.#recording = this.#keepRecord();
-    this.deps.changes.onChange = () => this.#beginFill();
+    this.deps.changes.onChange(() => this.#beginFill());
     this.#beginFill();
   }
 

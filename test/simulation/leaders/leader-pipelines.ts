@@ -1,5 +1,6 @@
 /** A cluster whose leaders a test can see, and clients that detect two leaders of one key. */
 import type { ExecutionContext } from 'ava';
+import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
 import { LeaderSelection } from '../../../cluster/quorum/eligibility/leader-selection.js';
 import { Connection } from '../fixtures/connection.js';
 import { isFailure } from '../fixtures/reply-text.js';
@@ -13,7 +14,12 @@ import { DB } from '../world/row-name.js';
 export const LOGGED = { ...ROW, durability: 'log' } as const;
 const PIPELINE = 3;
 
-export async function begin(t: ExecutionContext, nodes = 3, options: Parameters<typeof Scenario.begin>[2] = {}) {
+export async function begin(
+  t: ExecutionContext,
+  nodes = 3,
+  options: Parameters<typeof Scenario.begin>[2] = {},
+  keyspaces: readonly KeyspaceRow[] = [LOGGED],
+) {
   t.timeout(TEST_TIMEOUT_MS);
   const byNode = new Map<unknown, LeaderSelection>();
   const { start } = LeaderSelection.prototype;
@@ -21,7 +27,7 @@ export async function begin(t: ExecutionContext, nodes = 3, options: Parameters<
     byNode.set(Reflect.get(this, 'deps').self, this);
     start.apply(this, args);
   });
-  const scenario = await Scenario.begin([LOGGED], nodes, { jitterUs: 2_000, ...options });
+  const scenario = await Scenario.begin(keyspaces, nodes, { jitterUs: 2_000, ...options });
   const selectionAt = ({ id }: Machine) => byNode.get(id) as LeaderSelection;
   /** The leaders of the keys, in the views of all running nodes. */
   const leadersOf = (keys: readonly string[]) =>

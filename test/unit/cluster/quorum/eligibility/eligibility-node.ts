@@ -76,6 +76,7 @@ export class EligibilityNode {
         members,
         placementOf: ({ partition }) => this.#routes.placement(partition, N),
         keyspaces: new Keyspaces([ROW, { ...ROW, prefix: 'with:weak:', r: 1 }]),
+        quorumChanges: { onChange: () => undefined, prefixesWithOtherN: [] },
         counters: this.counters,
         hasHeavyKeys: (prefix) => prefix === 'heavy:',
         strict: () => ({ covers: () => this.isStrict, overlaps: () => this.isStrict }),
