@@ -24,7 +24,7 @@ export function writePathOf(batch: Batch, rows: CommitRows, checks: CommitChecks
   if (needsNoWitness(batch, rows, route)) return { kind: 'no witness' };
   if (batch.unverified.length > quorum.thresholds.batchRowsMax) return { kind: 'verify' };
   const content = checks.contentWith(rows.rows, rows.storage);
-  const isOneMessage = rows.areFew && bytesOf(content) <= quorum.thresholds.batchBytesMax;
+  const isOneMessage = rows.areFew && fitsOneMessage(batch, content);
   if (content.isChecked && !(isOneMessage && checks.canBeChecked(route))) return { kind: 'verify' };
   // Without a witness, only the intent log can make several rows atomic.
   const isLogged = route.peers.length === 0 && isQuorumAlone(route) && content.rows.length > 1;
@@ -53,6 +53,15 @@ function needsNoWitness({ deps, remote, unverified }: Batch, all: CommitRows, ro
   const bytes = rows.reduce((sum, row) => sum + rowBytes(row), 0);
   const isOnePut = rows.length <= thresholds.groupRowsMax && bytes <= thresholds.batchBytesMax;
   return isOnePut && route.sets.length === 1 && route.sets[0].placement.isPrimary;
+}
+
+/** Unchanged rows travel as short patches. They must still fit a frame, because a witness may lack them. */
+function fitsOneMessage({ deps }: Batch, content: BatchContent): boolean {
+  const { sizes, thresholds } = deps.quorum;
+  let bytes = bytesOf(content);
+  if (bytes > thresholds.batchBytesMax && bytes <= sizes.objectBytesMax && deps.batches.features.has('patches'))
+    for (const { base, object } of content.rows) if (base === object) bytes -= object.length;
+  return bytes <= thresholds.batchBytesMax;
 }
 
 function bytesOf({ rows, reads, receipts }: BatchContent): number {

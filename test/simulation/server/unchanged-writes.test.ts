@@ -12,6 +12,7 @@ const DETECTED_US = 10_000_000;
 const CUT_OFF_US = 600_000_000;
 const TAG = '{t}';
 const REPEAT_US = 20_000;
+const MESSAGE_BYTES = 4_096;
 const MANY = Array.from({ length: 600 }, (_, at) => at);
 const ALL_REPLICAS = { ...ROW, w: 3, sloppy: false };
 
@@ -184,3 +185,22 @@ for (const { name, keyspace, others } of SILENCES)
       await onHealthyCluster(3, SEED, play, keyspace, {}, others);
     },
   );
+
+test.serial('an unchanged value that exceeds a message is sent whole only to a replica that lacks it', async (t) => {
+  const play = async (stage: Stage): Promise<void> => {
+    const [leader, , third] = stage.cluster.small.cluster.primariesOf(TAG, 3);
+    const count = (path: 'large record' | 'record resent without patches') => leader.node?.paths[path];
+    await stage.callAt(leader, ['SET', TAG, 'v'.repeat(2 * MESSAGE_BYTES)]);
+    const before = count('large record');
+    t.is((await stage.callAt(leader, ['SETNX', TAG, 1])).value, 0);
+    t.deepEqual([count('large record'), count('record resent without patches')], [before, 0]);
+    stage.checksErrors = false;
+    third.isDiskLow = true;
+    await stage.callAt(leader, ['SET', TAG, 'w'.repeat(3 * MESSAGE_BYTES)]);
+    t.regex(`${(await stage.callAt(leader, ['SETNX', TAG, 1])).error}`, /^INDOUBT/);
+    t.is(count('record resent without patches'), 1);
+    third.isDiskLow = false;
+    t.is((await stage.callAt(leader, ['SETNX', TAG, 1])).value, 0);
+  };
+  await onHealthyCluster(3, SEED, play, ALL_REPLICAS, { batchBytesMax: MESSAGE_BYTES });
+});
