@@ -73,8 +73,8 @@ export class QuorumServices {
         quorumChanges: base.quorumChanges,
         counters,
         strict: deps.strict,
-        // Some reads run at the leader too. A node that is alone is probably the one that is cut off.
-        quorumMin: Math.min(w, ...keyspaces.rows().map(({ r }) => Math.max(r, 2))),
+        writersMin: w,
+        readersMin: Math.min(...keyspaces.rows().map(({ r }) => r)),
         memberCount: () => membership.members().length,
         evicts: () => replica.space.isEvicting,
         lacksSpace: () => replica.health.isDiskShort,

@@ -42,8 +42,9 @@ interface SelectionDependencies extends ClaimDependencies, Omit<OwnEligibilityDe
   readonly routes: Routes;
   /** Undefined if membership is static. */
   readonly members: KnownMembers | undefined;
-  /** The fewest nodes that need leaders of their own. It is 1 only if a node is a write quorum alone. */
-  readonly quorumMin: number;
+  /** The fewest nodes with which any write, and any read, can succeed. */
+  readonly writersMin: number;
+  readonly readersMin: number;
   /** Whether eviction is enabled. A cache that evicts may report any key as missing. */
   readonly evicts: () => boolean;
   /** The number of hints held for a node, or undefined until hints are loaded. */

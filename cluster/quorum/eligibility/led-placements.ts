@@ -15,7 +15,7 @@ interface MarkDependencies {
   readonly self: NodeId;
   readonly routes: Routes;
   readonly keyspaces: Pick<Keyspaces, 'ns'>;
-  readonly quorumMin: number;
+  readonly writersMin: number;
 }
 
 export class LedPlacements {
@@ -66,10 +66,10 @@ export class LedPlacements {
    * therefore compared again where it is a replica, or everywhere if it is a write quorum alone.
    */
   noteReturnOf(id: NodeId): void {
-    const { routes, quorumMin } = this.deps;
+    const { routes, writersMin } = this.deps;
     for (const placement of routes.cachedPlacements()) {
       const isReplica = placement.targets.findIndex((target) => target.id === id) < placement.written;
-      if (this.has(placement) && (isReplica || quorumMin === 1)) this.#beginPeriod(placement);
+      if (this.has(placement) && (isReplica || writersMin === 1)) this.#beginPeriod(placement);
     }
   }
 

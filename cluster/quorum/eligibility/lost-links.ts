@@ -18,8 +18,9 @@ interface LinkDependencies {
   readonly world: Pick<World, 'timers'>;
   readonly self: NodeId;
   readonly others: { get(id: NodeId): Peer | undefined; values(): Iterable<Peer> };
-  /** The fewest nodes that need leaders of their own. It is 1 only if a node is a write quorum alone. */
-  readonly quorumMin: number;
+  /** The fewest nodes with which any write, and any read, can succeed. */
+  readonly writersMin: number;
+  readonly readersMin: number;
 }
 
 interface Revoker {
@@ -65,7 +66,7 @@ export class LostLinks {
     if (this.#lost.has(id)) return;
     this.#lost.add(id);
     this.#unsure.add(id);
-    const { others, self, quorumMin } = this.deps;
+    const { others } = this.deps;
     const isOpen = (): boolean =>
       !peer.reachable() && others.get(id) === peer && this.revoker.isEligible(id) && !this.#isStopped;
     const investigators = isOpen() ? this.#investigatorsOf(id) : [];
@@ -87,8 +88,7 @@ export class LostLinks {
       // Check the other links again. If they are gone too, this node is the isolated one.
       const reachable = [...others.values()].filter((other) => other.reachable());
       const areSure = reachable.every((other) => responses[queried.indexOf(other)] === false);
-      // Zones are ignored, because a side with too few of them still needs leaders for its reads.
-      if (areSure && canAcknowledge([{ id: self }, ...reachable], { w: quorumMin })) {
+      if (areSure && this.#mayRevoke(reachable)) {
         this.revoker.revoke(id);
         break;
       }
@@ -109,6 +109,18 @@ export class LostLinks {
       queryPeer(peer, QUERY_KIND.leaders, encodeReach(id)),
     );
     return typeof response !== 'string';
+  }
+
+  /** Zones are ignored, because a side with too few of them still needs leaders for its reads. */
+  #mayRevoke(reachable: readonly Peer[]): boolean {
+    const { others, readersMin, self, writersMin: w } = this.deps;
+    const side = [{ id: self }, ...reachable];
+    if (canAcknowledge(side, { w })) return true;
+    // A node that is alone is probably the one that is cut off.
+    if (side.length < Math.max(readersMin, 2)) return false;
+    // Some reads run at the leader too, but a revocation would interrupt the other side's writes once it arrives.
+    const absent = [...others.values()].filter((other) => !other.reachable());
+    return !canAcknowledge(absent, { w });
   }
 
   /** The reachable nodes whose ids follow that of the lost one. Empty if this node is among them. */

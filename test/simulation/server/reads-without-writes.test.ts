@@ -61,3 +61,21 @@ test.serial('a read is not delayed by the refused writes of its key', async (t) 
   };
   await onHealthyCluster(3, SEED, play, ALL_REPLICAS);
 });
+
+test.serial('a side that can only read revokes no leader of a side that can write', async (t) => {
+  const play = async (stage: Stage): Promise<void> => {
+    const { cluster, machines } = stage.cluster.small;
+    const writers = cluster.primariesOf(STREAM, 3);
+    const epochs = () => writers.map(({ node }) => node?.leaders.epoch);
+    const before = epochs();
+    for (const { host } of machines.filter((machine) => !writers.includes(machine)))
+      for (const writer of writers) {
+        cluster.network.drop(host, writer.host, DETECTED_US);
+        cluster.network.drop(writer.host, host, DETECTED_US);
+      }
+    await stage.sleep(2 * DETECTED_US);
+    t.true(stage.cluster.isHealthy);
+    t.deepEqual(epochs(), before);
+  };
+  await onHealthyCluster(5, SEED, play, { ...ROW, w: 3 });
+});
