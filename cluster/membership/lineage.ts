@@ -3,7 +3,7 @@
  * get no link, unless one gives way in the handshake.
  *
  * ```
- *   lineage   when it was founded, ms u48 big-endian | directory id of the founder (6)
+ *   lineage   when it was founded, ms u48 big-endian | directory id of the founder (6), or zeros if it is provisional
  *   claim     lineage (12) | start of the founders' id (8) | flags u8: 1 has state, 2 is alone, 4 is empty
  * ```
  *
@@ -18,6 +18,7 @@ export const LINEAGE_BYTES = TIME_BYTES + DIR_ID_BYTES;
 const FOUNDERS_BYTES = 8;
 const FLAGS_AT = LINEAGE_BYTES + FOUNDERS_BYTES;
 const FLAG = { hasState: 1, isAlone: 2, isEmpty: 4 } as const;
+const NO_DIR_ID = '00'.repeat(DIR_ID_BYTES);
 
 /** The lineage of every cluster that was founded through `peers` or by an earlier release. It counts as the oldest. */
 export const COMMON_LINEAGE = '00'.repeat(LINEAGE_BYTES);
@@ -47,14 +48,31 @@ export function newLineage(nowMs: number, dirId: string): string {
   return time.padStart(2 * TIME_BYTES, '0') + dirId;
 }
 
+/**
+ * For a cluster that is founded below protocol 17. A node that joins it under an earlier release stores no lineage, and
+ * later claims the common one.
+ */
+export function provisionalLineage(nowMs: number): string {
+  return newLineage(nowMs, NO_DIR_ID);
+}
+
+/** Whether the nodes may be of one cluster, which one of them has joined under an earlier release. */
+function mayHaveLostLineage(own: Claim, other: Claim): boolean {
+  const [older, newer] = [own.lineage, other.lineage].sort();
+  return older === COMMON_LINEAGE && newer.endsWith(NO_DIR_ID) && haveSameFounders(own, other);
+}
+
+function haveSameFounders(own: Claim, other: Claim): boolean {
+  return own.founders.compare(other.founders, 0, FOUNDERS_BYTES, 0, FOUNDERS_BYTES) === 0;
+}
+
 /** Whether `own` takes the lineage of `other`. Never true in both directions. */
 export function givesWay(own: Claim, other: Claim): boolean {
   if (own.hasState) return false;
   // An earlier release cannot give way, and does not say whether it is a former cluster or wants to join.
   if (other === EARLIER_RELEASE) return true;
   const isNewer = own.lineage > other.lineage;
-  if (own.founders.compare(other.founders, 0, FOUNDERS_BYTES, 0, FOUNDERS_BYTES) !== 0)
-    return isFresh(own) && (isNewer || !isFresh(other));
+  if (!haveSameFounders(own, other)) return isFresh(own) && (isNewer || !isFresh(other));
   // A cluster with the same founders is a former or a later self. Being alone tells which, even with a wrong clock.
   if (own.isAlone !== other.isAlone) return own.isAlone;
   // Only the clocks tell now, and a wrong one must not cost any keys.
@@ -98,6 +116,11 @@ export class Lineages implements LineageCheck {
     if (this.#node === undefined || own === undefined || theirs === undefined) return undefined;
     // A downgraded member still has the lineage on its disk.
     if (theirs === EARLIER_RELEASE && this.#node.knows(other)) return undefined;
+    // A founder that has lost its disk does not know its former members, so its side still refuses them.
+    if (mayHaveLostLineage(own, theirs) && this.#node.knows(other)) {
+      if (own.lineage !== COMMON_LINEAGE) this.#node.take(COMMON_LINEAGE);
+      return undefined;
+    }
     // The other side decides by the same two claims.
     const agreed = givesWay(own, theirs) ? theirs.lineage : own.lineage;
     if (agreed !== theirs.lineage && !givesWay(theirs, own))

@@ -12,7 +12,7 @@ import type { MembershipEvent } from './event.js';
 import { foundingEvents, isAlone, replacesFounders } from './founding.js';
 import { foundingSchemeOf } from './founding-scheme.js';
 import { GossipMembership } from './gossip-membership.js';
-import { COMMON_LINEAGE, newLineage } from './lineage.js';
+import { COMMON_LINEAGE, newLineage, provisionalLineage } from './lineage.js';
 import type { Contact } from './links.js';
 import { processAt } from './local-id.js';
 import { LocalMembership } from './local-membership.js';
@@ -38,7 +38,7 @@ export interface MembershipDependencies {
   readonly contact: Contact;
   /** False while the cluster is known to admit nodes that lack neighbour placement. */
   readonly allowsNeighbours: () => boolean;
-  /** Whether a single node from an earlier release gets a lineage. False while nodes of that release may join it. */
+  /** False while nodes of an earlier release may join. A single node then gets a provisional lineage, if it is new. */
   readonly hasLineages: boolean;
   /** Whether the directory has replicated state, such as a flush, that would override that of a cluster. */
   readonly storesOwnState: () => Promise<boolean>;
@@ -171,8 +171,10 @@ async function loadInitialState(
   const isNew = view.ownerships.get(id) === undefined;
   if (isNew) view.ownerships.merge(presumed);
   const founding = foundingSchemeOf(view);
+  const nowMs = world.clock.nowMs();
+  const ownLineage = deps.hasLineages ? newLineage(nowMs, dirId) : provisionalLineage(nowMs);
   // Several founders cannot agree on a lineage of their own before they have met.
-  const lineage = isAlone(events, id) ? newLineage(world.clock.nowMs(), dirId) : COMMON_LINEAGE;
+  const lineage = isAlone(events, id) ? ownLineage : COMMON_LINEAGE;
   await rows.write(
     {
       removed: stored.events,

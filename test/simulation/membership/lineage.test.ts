@@ -3,6 +3,7 @@ import assert from 'node:assert';
 import test from 'ava';
 import { GossipMembership } from '../../../cluster/membership/gossip-membership.js';
 import { ADOPTION_HOLD_MS } from '../../../cluster/membership/limits.js';
+import { COMMON_LINEAGE } from '../../../cluster/membership/lineage.js';
 import type { MembershipPlan } from '../../../cluster/membership/plan.js';
 import { Scenario } from '../fixtures/scenario.js';
 import { ROW } from '../fixtures/small-cluster.js';
@@ -116,6 +117,36 @@ for (const origin of ['peers', 'seeds'] as const) {
     t.deepEqual(await recover(scenario), ['value']);
   });
 }
+
+test.serial('a flushed cluster keeps a member whose disk was replaced under an earlier release', async (t) => {
+  const scenario = await Scenario.begin([ROW], 1, { isElastic: true, protocolVersionMax: 16 });
+  while (scenario.machines.length < 3) scenario.join();
+  await scenario.advance(SETTLED_MS);
+  const [first, , third] = scenario.machines;
+  // A directory without a stored lineage has the common one.
+  gossipOf(third).takeLineage(COMMON_LINEAGE);
+  await scenario.flush(first);
+  await scenario.advance(1_000);
+  await restart(scenario, third);
+  await scenario.advance(SETTLED_MS);
+  t.true(scenario.small.cluster.isFullyConnected());
+  for (const machine of scenario.machines) t.is(gossipOf(machine).origin().lineage, COMMON_LINEAGE);
+});
+
+test.serial('a cluster ignores a flush of its wiped members during an upgrade', async (t) => {
+  const scenario = await afterLoss('seeds', undefined, { protocolVersionMax: 16 });
+  const [first, second, survivor] = scenario.machines;
+  await start(scenario, survivor);
+  gossipOf(survivor).takeLineage(COMMON_LINEAGE);
+  await scenario.advance(1_000);
+  survivor.crash('process');
+  first.crash('process');
+  first.replaceDisk(undefined);
+  for (const machine of [first, second]) await start(scenario, machine);
+  await scenario.advance(SETTLED_MS);
+  await scenario.flush(second);
+  t.deepEqual(await recover(scenario), ['value']);
+});
 
 test.serial('a cluster ignores a flush of its wiped members after they have joined each other', async (t) => {
   const scenario = await afterLoss('seeds');

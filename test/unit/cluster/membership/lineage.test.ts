@@ -5,7 +5,7 @@ import { HELLO } from '../../../../cluster/wire/messages.js';
 import { DIALLER, DIALLER_NONCE, LISTENER, LISTENER_NONCE } from '../wire/parties.js';
 
 const OLD = newLineage(999, 'ffffffffffff');
-const NEW = newLineage(1_800_000_000_000, '000000000000');
+const NEW = newLineage(1_800_000_000_000, '000000000001');
 const MEMBER: Claim = { lineage: OLD, founders: Buffer.alloc(20, 1), hasState: false, isAlone: false, isEmpty: false };
 const WIPED: Claim = { ...MEMBER, lineage: NEW, isAlone: true, isEmpty: true };
 
