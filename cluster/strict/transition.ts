@@ -51,6 +51,11 @@ export interface TransitionParts {
   readonly onComplete: () => Promise<void>;
 }
 
+interface LocalChange {
+  readonly before: Prefixes;
+  readonly now: Prefixes;
+}
+
 const STEPS = ['ending writes under way', 'delivering hints', 'comparing replicas'] as const;
 const CONFIGURED = 'configured';
 /** The blocker of a node with `hasFormerWrites`. Other nodes compare this text. */
@@ -66,7 +71,9 @@ export class Transition implements Bootstrap {
   #agreedId = 0;
   #configState: ConfigState | undefined;
   /** The previous and current local configuration, until the change is published in the rules. */
-  #unpublished: { readonly before: Prefixes; readonly now: Prefixes } | undefined;
+  #unpublished: LocalChange | undefined;
+  /** The published change, while other nodes keep some of its keys strict. The last of them may never restart. */
+  #heldBack: LocalChange | undefined;
   #own: Omit<TransitionStatus, 'configured'> = { rules: 0, steps: 0, blocker: '' };
   readonly #configured: Prefixes;
   /** The prepared writes from before this start or a change of a link, whose coordinator may be gone. */
@@ -87,6 +94,9 @@ export class Transition implements Bootstrap {
     };
     abandonAll();
     node.peers.onAdded((peer) => peer.onReachableChange(abandonAll));
+    node.peers.onRemoved(() => {
+      this.#unpublished ??= this.#heldBack;
+    });
     parts.replicatedConfig.onUpdate(() => this.#read());
     node.rpc.on(node.queries.turning, () => ({
       ...this.#own,
@@ -291,6 +301,7 @@ export class Transition implements Bootstrap {
     if (!areSame(wanted, this.#rules.wanted)) {
       await this.#publish(changedRules(this.#rules, this.isAgreed, wanted, hybridClock.next()));
     }
+    this.#heldBack = this.#mayEnd(before, now) ? { before, now } : undefined;
     this.#unpublished = undefined;
     this.#read();
     disk.put(CONFIGURED, encode(PREFIXES, now));
@@ -321,6 +332,7 @@ export class Transition implements Bootstrap {
       this.#agreedId = (agreed && tryDecode(() => decode(U64, agreed))) ?? 0;
       this.#configState = state;
     }
+    if (endedPrefixes(this.#rules.wanted, this.#configured).length === 0) this.#heldBack = undefined;
     if (this.#own.rules !== this.#rules.id) this.#own = { rules: this.#rules.id, steps: 0, blocker: '' };
     this.isOn = this.#rules.wanted.size + (this.#unpublished?.now.size ?? 0) > 0;
   }

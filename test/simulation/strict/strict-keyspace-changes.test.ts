@@ -108,6 +108,23 @@ for (const [change, after] of ENDINGS)
     },
   );
 
+for (const [change, after] of ENDINGS)
+  test.serial(`a rolling restart that ${change} ends if its last node is removed instead`, async (t) => {
+    const scenario = await strictScenario({ nodes: 4, rows: [OUTER, PLAIN], isElastic: true });
+    const [first, , , last] = scenario.machines;
+    for (const machine of scenario.machines.slice(0, 3)) {
+      restart([machine], after);
+      await scenario.advance(2_000);
+    }
+    t.is(await answerOf(scenario, 'SET', 'k:0', 'v'), '+OK');
+    last.crash('process');
+    await scenario.advance(4_000);
+    t.true(isStrictAt(first, 'k:0'));
+    t.is(await scenario.run(first, 'CLUSTER', 'FORGET', last.id), '+OK');
+    await scenario.until('the end of strict mode', () => !isStrictAt(first, 'k:0'));
+    t.is(await scenario.run(first, 'GET', 'k:0'), 'v');
+  });
+
 test.serial('a prepared write is read after its keys get a plain prefix, and then another N', async (t) => {
   t.teardown(deliverAll);
   const scenario = await strictScenario({ nodes: 3, rows: [OUTER, PLAIN], isElastic: true });
