@@ -1,6 +1,6 @@
 /** A program that prints the examples which fail under the mutation with the given index. */
-import { register } from 'node:module';
+import { MUTATIONS, mutate } from './mutations.js';
 
-register('./mutations.js', import.meta.url, { data: Number(process.argv[2]) });
+mutate(MUTATIONS[Number(process.argv[2])]);
 const { runExamples } = await import('./examples.js');
 console.log((await runExamples({ smallElementsMax: 512 })).join('\n'));

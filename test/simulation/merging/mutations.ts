@@ -1,6 +1,6 @@
 /** Removes one of the six rules from the product. The rules are functions, which only a module hook can replace. */
 import assert from 'node:assert/strict';
-import type { InitializeHook, LoadHook } from 'node:module';
+import { registerHooks } from 'node:module';
 
 export const MUTATIONS = [
   {
@@ -29,16 +29,15 @@ export const MUTATIONS = [
   { rule: 6, bug: 'the oldest origin wins', file: 'merging/fold.js', from: '(a.dot, b.dot)', to: '(b.dot, a.dot)' },
 ] as const;
 
-let chosen: (typeof MUTATIONS)[number];
-
-export const initialize: InitializeHook<number> = (at) => {
-  chosen = MUTATIONS[at];
-};
-
-export const load: LoadHook = async (url, context, next) => {
-  const loaded = await next(url, context);
-  if (!url.endsWith(`/${chosen.file}`)) return loaded;
-  const source = String(loaded.source);
-  assert(source.includes(chosen.from), `${chosen.file} no longer has ${chosen.from}`);
-  return { ...loaded, source: source.replace(chosen.from, chosen.to) };
-};
+/** Applies to the modules that are imported afterwards. */
+export function mutate({ file, from, to }: (typeof MUTATIONS)[number]): void {
+  registerHooks({
+    load(url, context, next) {
+      const loaded = next(url, context);
+      if (!url.endsWith(`/${file}`)) return loaded;
+      const source = String(loaded.source);
+      assert(source.includes(from), `${file} no longer has ${from}`);
+      return { ...loaded, source: source.replace(from, to) };
+    },
+  });
+}

@@ -2,8 +2,9 @@
  * Counts how often each loop and callback of the product runs, and so the entries that it visits in any structure. Copies of bytes
  * and the work inside Lua are not counted.
  */
-import { register } from 'node:module';
+import { registerHooks } from 'node:module';
 import { stopCoverage } from 'node:v8';
+import { load } from './step-hooks.js';
 
 const SITES_MAX = 100_000;
 
@@ -17,7 +18,7 @@ export type Steps = ReadonlyMap<string, number>;
 export function countSteps(): void {
   // The counters shift the offsets that a coverage report relies on.
   stopCoverage();
-  register('./step-hooks.js', import.meta.url);
+  registerHooks({ load });
 }
 
 export function resetSteps(): void {

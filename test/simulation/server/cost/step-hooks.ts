@@ -2,7 +2,7 @@
  * A module loader hook that adds a counter to each loop and arrow function of the compiled product, and to each copy
  * or search of a whole array, map or set. It relies on the compiler's layout of one statement per line.
  */
-import type { LoadHook } from 'node:module';
+import type { LoadHookSync } from 'node:module';
 
 const PRODUCT = /\/dist\/((?:server|cluster)\/.*\.js)$/;
 /** These loop over the bytes of one name or number. Their callers' lines say more. */
@@ -17,8 +17,8 @@ const ARROW = /\) => (\{)?/g;
 const COPY = /(\[\.\.\.|Array\.from\(|new (?:Set|Map)\()([\w.#]+(?:\(\))?)(?=[,)\]])/g;
 const SEARCH = /(?<![\w.#$/])[a-z][\w.#]*(?=\.(?:(?:indexOf|lastIndexOf|includes)\(|(?:map|flatMap|filter)\(\w+\)))/g;
 
-export const load: LoadHook = async (url, context, nextLoad) => {
-  const loaded = await nextLoad(url, context);
+export const load: LoadHookSync = (url, context, nextLoad) => {
+  const loaded = nextLoad(url, context);
   const path = PRODUCT.exec(url)?.[1];
   if (path === undefined || BYTE_LOOPS.test(path) || loaded.source === undefined) return loaded;
   return { ...loaded, source: withCounters(path, Buffer.from(loaded.source as Uint8Array).toString()) };
