@@ -132,9 +132,14 @@ export class Ledger {
     /** The keys of the put in progress that repeat a leader's row, which may be a merge. They need no new dot. */
     let repeated: readonly string[] = [];
     watchBatches(replica, {
-      sent: ({ address, object }) => {
+      sent: ({ address, base, object }) => {
         // A sender whose witnesses are silent offers the same rows to other nodes.
         if (this.#sent.has(rowName(address, object))) return;
+        // A write that changes nothing may resend the row that it has read.
+        if (base === object && this.#isRecorded(nameOfRow(address), object)) {
+          this.#sent.set(rowName(address, object), () => undefined);
+          return;
+        }
         const [atMs, held, record] = [nowMs(), replica.peek(address), Buffer.from(object)];
         const before = held ? Buffer.from(held) : undefined;
         this.#sent.set(rowName(address, record), () => {
@@ -148,7 +153,7 @@ export class Ledger {
           if (!final) return [];
           this.#sent.get(rowName(address, final))?.();
           const key = nameOfRow(address);
-          return decodeObject(final).siblings.every((each) => this.inventionIn(key, each) === undefined) ? key : [];
+          return this.#isRecorded(key, final) ? key : [];
         });
       },
     });
@@ -283,6 +288,10 @@ export class Ledger {
     const minted = this.#minted.get(key)?.get(dotName(sibling.dot));
     if (minted === undefined) return `${dotName(sibling.dot)} was never minted`;
     return sameSibling(minted.sibling, sibling) ? undefined : `${dotName(sibling.dot)} is not what was written`;
+  }
+
+  #isRecorded(key: string, object: ObjectBytes): boolean {
+    return decodeObject(object).siblings.every((each) => this.inventionIn(key, each) === undefined);
   }
 
   #mint(host: string, atMs: number, key: string, held: ObjectBytes | undefined, record: ObjectBytes): void {
