@@ -63,7 +63,8 @@ export class FlushSweep extends BackgroundLoop {
 
   /** Returns whether the sweep completed. */
   async #sweepAll(unswept: readonly Unswept[]): Promise<boolean> {
-    const { partitionCount } = this.#deps;
+    const { counters, partitionCount, replica } = this.#deps;
+    const removedBefore = counters.flushed_keys;
     const dbs = unswept.map(({ db }) => db);
     const elements = dbs.map(elementsOf);
     for (this.#partitionsLeft = partitionCount; this.#partitionsLeft > 0; this.#partitionsLeft--) {
@@ -72,6 +73,7 @@ export class FlushSweep extends BackgroundLoop {
         if (this.pause.isStopped || !(await this.pause.sleep(SWEEP_RETRY_MS))) return false;
       }
     }
+    replica.afterFlushSweep(counters.flushed_keys - removedBefore);
     return true;
   }
 

@@ -70,6 +70,10 @@ export class KeyFilter {
     this.#bytesMax = bytesMax;
   }
 
+  get isEmpty(): boolean {
+    return this.#layers.length === 0 && !this.isFull;
+  }
+
   /** @param hash a stable 32-bit hash of the key. */
   add(hash: number): void {
     if (this.isFull) return;

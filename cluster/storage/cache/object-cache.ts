@@ -168,9 +168,13 @@ export class ObjectCache {
     return this.#uncached.isFull;
   }
 
+  get isFilterEmpty(): boolean {
+    return this.#uncached.isEmpty;
+  }
+
   /**
-   * Starts rebuilding the Bloom filter. The caller must then snapshot the store, call `markUncached` for each key, and
-   * finish with `endFilterRebuild`.
+   * Starts rebuilding the Bloom filter. The caller must then snapshot the store, call `markUncached` for each key
+   * that is not cached, and finish with `endFilterRebuild`.
    */
   beginFilterRebuild(): KeyFilter {
     this.#rebuilt = this.#newFilter();

@@ -1,12 +1,13 @@
 /**
  * Rebuilds the Bloom filter of uncached keys (`cluster/storage/cache/key-filter.ts`) from the store when it overflows.
  * Keys cannot be removed from the filter, so days of key churn on a data set larger than memory fill it up, after which
- * every new key costs a store read.
+ * every new key costs a store read. A flush also leaves its keys in the filter.
  */
 
 import { type Store, StoreError } from '../../ports/store.js';
 import type { Timer } from '../../ports/timers.js';
 import type { World } from '../../ports/world.js';
+import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { ObjectCache } from '../cache/object-cache.js';
 import { partitionRange, STORAGE_KIND, storedAddress } from '../disk/layout.js';
@@ -21,6 +22,8 @@ export class FilterRebuilder {
   #running: Promise<void> | undefined;
   #isStopped = false;
   #pollsToSkip = 0;
+  /** How many more rows the running rebuild may read. */
+  #rowsLeft = 0;
 
   constructor(world: Pick<World, 'timers' | 'log'>, store: Store, cache: ObjectCache, partitionCount: number) {
     this.#world = world;
@@ -40,9 +43,17 @@ export class FilterRebuilder {
     await this.#running;
   }
 
+  /** Call after `removed` rows have left the store. Gives up if more remain, so that it costs less than their removal. */
+  afterRemoval(removed: number): void {
+    if (this.#running !== undefined || this.#isStopped || this.#cache.isFilterEmpty || removed <= 0) return;
+    this.#running = this.#rebuild(removed).then(() => {
+      this.#running = undefined;
+    });
+  }
+
   #poll(): void {
     if (this.#running !== undefined || !this.#cache.isFilterFull || this.#pollsToSkip-- > 0) return;
-    this.#running = this.#rebuild().then((isRebuilt) => {
+    this.#running = this.#rebuild(Number.POSITIVE_INFINITY).then((isRebuilt) => {
       // Back off after a failure: a store with too many keys is unlikely to shrink soon.
       this.#pollsToSkip = isRebuilt ? 0 : FILTER_BACKOFF_POLLS;
       this.#running = undefined;
@@ -50,7 +61,8 @@ export class FilterRebuilder {
   }
 
   /** Returns whether a new filter with spare capacity was installed. */
-  async #rebuild(): Promise<boolean> {
+  async #rebuild(rowsMax: number): Promise<boolean> {
+    this.#rowsLeft = rowsMax;
     // Keys evicted from now on are added to the new filter too. The store snapshots cover all other uncached keys.
     const filter = this.#cache.beginFilterRebuild();
     let partition = 0;
@@ -69,9 +81,9 @@ export class FilterRebuilder {
     const { from, to } = partitionRange(STORAGE_KIND.data, partition);
     const scan = this.#store.scan(from, to);
     try {
-      while (!this.#isStopped) {
+      while (!this.#isStopped && this.#rowsLeft >= 0) {
         const rows = await scan.next(SCAN_ROWS, SCAN_BYTES);
-        for (const { key } of rows) this.#cache.markUncached(storedAddress(key));
+        for (const { key } of rows) this.#note(storedAddress(key));
         if (rows.length === 0) return true;
         if (rows.length === SCAN_ROWS)
           await new Promise<void>((resolve) => void this.#world.timers.after(FILTER_PAUSE_MS, resolve));
@@ -80,5 +92,12 @@ export class FilterRebuilder {
     } finally {
       await scan.close();
     }
+  }
+
+  /** A cached key enters the filter when it is evicted. If it has no record, only its removal is not stored yet. */
+  #note(address: Address): void {
+    const entry = this.#cache.peek(address);
+    if (entry === undefined) this.#cache.markUncached(address);
+    if (entry === undefined || entry.hasRecord) this.#rowsLeft--;
   }
 }

@@ -387,6 +387,11 @@ export class Replica {
     return this.#watermarks.survivorsOf(db, object);
   }
 
+  /** Spares the keys that a sweep has removed a store read when they are used again. */
+  afterFlushSweep(removedRows: number): void {
+    this.#parts.filterRebuilder.afterRemoval(removedRows);
+  }
+
   /** Returns a sweeper for the flushed records still on this node. */
   flushedRows(): FlushedRows {
     return new FlushedRows(this.#store, this.#world.log, this.#cache, this.#parts.counts, this.#watermarks, {

@@ -109,6 +109,39 @@ test.serial('after a restart, a clean collection is counted, but not swept', asy
   await onHealthyCluster(1, 1, play, SINGLE);
 });
 
+for (const { others, isRebuilt } of [
+  { others: 10, isRebuilt: true },
+  { others: 300, isRebuilt: false },
+]) {
+  test.serial(
+    `100 flushed keys ${isRebuilt ? 'leave' : 'stay in'} the key filter beside ${others} others`,
+    async (t) => {
+      const play = async (stage: Stage): Promise<void> => {
+        const [replica] = replicasOf(stage);
+        const [client, other] = [await stage.connect(), await stage.connect()];
+        const keys = (count: number): string[] => Array.from({ length: count }, (_, at) => `key${at}`);
+        await other.call('SELECT', 1);
+        await other.call('MSET', ...keys(others).flatMap((key) => [key, 'v']));
+        await client.call('MSET', ...keys(100).flatMap((key) => [key, 'v']));
+        await replica.flush();
+        const { memoryBytesMax } = replica;
+        replica.setMemoryLimit(1);
+        await stage.until(() => replica.stats().entries === 0);
+        replica.setMemoryLimit(memoryBytesMax);
+        await client.call('FLUSHDB');
+        await stage.sleep(PASS_US);
+        await replica.flush();
+        await stage.sleep(PASS_US);
+        const before = replica.stats().loads;
+        t.is((await client.call('EXISTS', ...keys(100))).value, 0);
+        t.is(replica.stats().loads - before < 10, isRebuilt);
+        t.is((await other.call('EXISTS', ...keys(others))).value, others);
+      };
+      await onHealthyCluster(1, 1, play, SINGLE);
+    },
+  );
+}
+
 test.serial('the sweep keeps up with deletions of many keys at the minimum background rate', async (t) => {
   const play = async (stage: Stage): Promise<void> => {
     const [{ elements }] = replicasOf(stage);
