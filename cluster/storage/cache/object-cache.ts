@@ -211,6 +211,11 @@ export class ObjectCache {
     this.#isKnown[partition] = 1;
   }
 
+  /** Makes every cache miss in the partition read the store, because the filter may lack some of its keys. */
+  markUnknown(partition: Partition): void {
+    this.#isKnown[partition] = 0;
+  }
+
   get isOverfull(): boolean {
     return this.bytes > this.bytesMax || this.entries > ENTRIES_MAX;
   }

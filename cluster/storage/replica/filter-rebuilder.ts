@@ -83,7 +83,11 @@ export class FilterRebuilder {
     try {
       while (!this.#isStopped && this.#rowsLeft >= 0) {
         const rows = await scan.next(SCAN_ROWS, SCAN_BYTES);
-        for (const { key } of rows) this.#note(storedAddress(key));
+        for (const { key, value } of rows) {
+          // A damaged row may stand for a whole block, whose keys must not read as missing.
+          if (value.length === 0) this.#cache.markUnknown(partition);
+          else this.#note(storedAddress(key));
+        }
         if (rows.length === 0) return true;
         if (rows.length === SCAN_ROWS)
           await new Promise<void>((resolve) => void this.#world.timers.after(FILTER_PAUSE_MS, resolve));

@@ -8,6 +8,8 @@ import { DataSize } from '../../../cluster/storage/cache/data-size.js';
 import { ExpiryIndex } from '../../../cluster/storage/counts/expiry-index.js';
 import { KeyCounts } from '../../../cluster/storage/counts/key-counts.js';
 import { ElementTally } from '../../../cluster/storage/counts/tally.js';
+import { storedKey } from '../../../cluster/storage/disk/layout.js';
+import { BulkWriteStore } from '../../../cluster/storage/replica/bulk-write-store.js';
 import type { Replica } from '../../../cluster/storage/replica/replica.js';
 import { ROW } from '../fixtures/small-cluster.js';
 import { stubMethod } from '../fixtures/stub-method.js';
@@ -141,6 +143,35 @@ for (const { others, isRebuilt } of [
     },
   );
 }
+
+test.serial('a key that a damaged block hides from the rebuild of the key filter stays readable', async (t) => {
+  const play = async (stage: Stage): Promise<void> => {
+    const [replica] = replicasOf(stage);
+    const [client, other] = [await stage.connect(), await stage.connect()];
+    await other.call('SELECT', 1);
+    await other.call('SET', 'hidden', 'v');
+    await client.call('MSET', 'a', 'v', 'b', 'v', 'c', 'v');
+    await replica.flush();
+    const { memoryBytesMax } = replica;
+    replica.setMemoryLimit(1);
+    await stage.until(() => replica.stats().entries === 0);
+    replica.setMemoryLimit(memoryBytesMax);
+    const { scan } = BulkWriteStore.prototype;
+    stubMethod(t, BulkWriteStore.prototype, 'scan', function (this: BulkWriteStore, from, ...rest) {
+      const rows = scan.call(this, from, ...rest);
+      const damaged = { key: Buffer.concat([from, Buffer.of(0)]), value: Buffer.alloc(0) };
+      return {
+        next: async (...limits) =>
+          (await rows.next(...limits)).map((row) => (storedKey(row.key) === 'hidden' ? damaged : row)),
+        close: () => rows.close(),
+      };
+    });
+    await client.call('FLUSHDB');
+    await stage.sleep(PASS_US);
+    t.is((await other.call('EXISTS', 'hidden')).value, 1);
+  };
+  await onHealthyCluster(1, 1, play, SINGLE);
+});
 
 test.serial('the sweep keeps up with deletions of many keys at the minimum background rate', async (t) => {
   const play = async (stage: Stage): Promise<void> => {
