@@ -63,7 +63,8 @@ export class RocksScan {
       const key = this.#from;
       this.#areBoundsExact = false;
       this.#from = this.#firstReadableAfter(key);
-      this.#rows = this.#rowsFrom(this.#from);
+      // If the range ends in the block, a seek to its end would fail again.
+      this.#rows = this.#from.compare(this.#to) < 0 ? this.#rowsFrom(this.#from) : [].values();
       // An overlay may have the lower bound's key, and would replace the marker. After a row, it replaces that row
       // instead.
       return { key: this.#hasRead ? key : Buffer.concat([key, Buffer.of(0)]), value: DAMAGED };

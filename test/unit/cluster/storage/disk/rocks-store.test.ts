@@ -101,6 +101,9 @@ test('a scan reports a corrupt SST block and continues after it', async (t) => {
     const scan = withOverlay(reopened.scan(rows[0].key, Buffer.from('z')), [rows[0]]);
     const found = await scan.next(10_000);
     await scan.close();
+    const endsInBlock = reopened.scan(rows[0].key, rows[1].key);
+    t.is((await endsInBlock.next(10)).length, 1);
+    await endsInBlock.close();
     await reopened.close();
     t.is(found.filter(({ value }) => value.length === 0).length, 1);
     const intact = found.filter(({ value }) => value.length > 0).map(({ key }) => key.toString());
