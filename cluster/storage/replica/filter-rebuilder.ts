@@ -43,7 +43,7 @@ export class FilterRebuilder {
     await this.#running;
   }
 
-  /** Call after `removed` rows have left the store. Gives up if more remain, so that it costs less than their removal. */
+  /** Call after `removed` rows have left the store. Gives up once it has read more rows than that. */
   afterRemoval(removed: number): void {
     if (this.#running !== undefined || this.#isStopped || this.#cache.isFilterEmpty || removed <= 0) return;
     this.#running = this.#rebuild(removed).then(() => {

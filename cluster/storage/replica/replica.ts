@@ -387,7 +387,7 @@ export class Replica {
     return this.#watermarks.survivorsOf(db, object);
   }
 
-  /** Spares the keys that a sweep has removed a store read when they are used again. */
+  /** Drops flushed keys from the key filter, so that using them again needs no store read. */
   afterFlushSweep(removedRows: number): void {
     this.#parts.filterRebuilder.afterRemoval(removedRows);
   }
