@@ -55,23 +55,36 @@ export class RocksScan {
       const { done, value } = this.#rows.next();
       if (done === true) return undefined;
       const row = value as StoreRow;
-      this.#hasRead = true;
-      if (this.#areBoundsExact || row.key.compare(this.#from) > 0) this.#from = row.key;
+      if (this.#areBoundsExact || row.key.compare(this.#from) >= 0) {
+        this.#hasRead = true;
+        this.#from = row.key;
+      }
       return row;
     } catch (error) {
       if (!isCorruption(error)) throw error;
-      const key = this.#from;
+      const key = this.#markerKey();
       this.#areBoundsExact = false;
-      this.#from = this.#firstReadableAfter(key);
+      this.#from = this.#firstReadableAfter(this.#from);
       // If the range ends in the block, a seek to its end would fail again.
       this.#rows = this.#from.compare(this.#to) < 0 ? this.#rowsFrom(this.#from) : [].values();
-      // An overlay may have the lower bound's key, and would replace the marker. After a row, it replaces that row
-      // instead.
-      return { key: this.#hasRead ? key : Buffer.concat([key, Buffer.of(0)]), value: DAMAGED };
+      return { key, value: DAMAGED };
     }
   }
 
-  /** Binary-searches for the first key after `damaged` at which a seek no longer hits the corrupt block. */
+  /**
+   * An overlay may have the lower bound's key, and would replace a marker with that key. After a row, it replaces that
+   * row instead.
+   */
+  #markerKey(): Buffer {
+    if (this.#hasRead) return this.#from;
+    const successor = Buffer.concat([this.#from, Buffer.of(0)]);
+    return successor.compare(this.#to) < 0 ? successor : this.#from;
+  }
+
+  /**
+   * Binary-searches for the first key after `damaged` at which a seek no longer hits the corrupt block. Returns the
+   * upper bound if there is none.
+   */
   #firstReadableAfter(damaged: Buffer): Buffer {
     let shared = 0;
     while (shared < this.#to.length && damaged[shared] === this.#to[shared]) shared++;
@@ -83,13 +96,16 @@ export class RocksScan {
       if (this.#isReadable(keyOf(middle, bytes))) readable = middle;
       else below = middle;
     }
-    return keyOf(readable, bytes);
+    const found = keyOf(readable, bytes);
+    return found.compare(this.#to) < 0 && this.#isReadable(found) ? found : this.#to;
   }
 
   #isReadable(from: Buffer): boolean {
     const rows = this.#rowsFrom(from);
     try {
-      rows.next();
+      // A bound that is too long for the binding is truncated, so the seek may land before it.
+      let step = rows.next();
+      while (step.done !== true && from.compare((step.value as StoreRow).key) > 0) step = rows.next();
       return true;
     } catch (error) {
       if (!isCorruption(error)) throw error;
