@@ -13,6 +13,9 @@ import type { ObjectCache } from '../cache/object-cache.js';
 import { partitionRange, STORAGE_KIND, storedAddress } from '../disk/layout.js';
 import { FILTER_BACKOFF_POLLS, FILTER_PAUSE_MS, FILTER_POLL_MS, SCAN_BYTES, SCAN_ROWS } from './limits.js';
 
+/** A row counts as one more row for each this many bytes, so that large values cannot make a rebuild costly. */
+const BYTES_PER_ROW = SCAN_BYTES / SCAN_ROWS;
+
 export class FilterRebuilder {
   readonly #world: Pick<World, 'timers' | 'log'>;
   readonly #store: Store;
@@ -86,7 +89,7 @@ export class FilterRebuilder {
         for (const { key, value } of rows) {
           // A damaged row may stand for a whole block, whose keys must not read as missing.
           if (value.length === 0) this.#cache.markUnknown(partition);
-          else this.#note(storedAddress(key));
+          else this.#note(storedAddress(key), value.length);
         }
         if (rows.length === 0) return true;
         if (rows.length === SCAN_ROWS)
@@ -99,9 +102,9 @@ export class FilterRebuilder {
   }
 
   /** A cached key enters the filter when it is evicted. If it has no record, only its removal is not stored yet. */
-  #note(address: Address): void {
+  #note(address: Address, bytes: number): void {
     const entry = this.#cache.peek(address);
     if (entry === undefined) this.#cache.markUncached(address);
-    if (entry === undefined || entry.hasRecord) this.#rowsLeft--;
+    if (entry === undefined || entry.hasRecord) this.#rowsLeft -= 1 + Math.floor(bytes / BYTES_PER_ROW);
   }
 }

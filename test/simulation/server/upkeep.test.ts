@@ -111,19 +111,20 @@ test.serial('after a restart, a clean collection is counted, but not swept', asy
   await onHealthyCluster(1, 1, play, SINGLE);
 });
 
-for (const { others, isRebuilt } of [
-  { others: 10, isRebuilt: true },
-  { others: 300, isRebuilt: false },
+for (const { others, bytes, isRebuilt } of [
+  { others: 10, bytes: 1, isRebuilt: true },
+  { others: 10, bytes: 100_000, isRebuilt: false },
+  { others: 300, bytes: 1, isRebuilt: false },
 ]) {
   test.serial(
-    `100 flushed keys ${isRebuilt ? 'leave' : 'stay in'} the key filter beside ${others} others`,
+    `100 flushed keys ${isRebuilt ? 'leave' : 'stay in'} the key filter beside ${others} others of ${bytes} B`,
     async (t) => {
       const play = async (stage: Stage): Promise<void> => {
         const [replica] = replicasOf(stage);
         const [client, other] = [await stage.connect(), await stage.connect()];
         const keys = (count: number): string[] => Array.from({ length: count }, (_, at) => `key${at}`);
         await other.call('SELECT', 1);
-        await other.call('MSET', ...keys(others).flatMap((key) => [key, 'v']));
+        await other.call('MSET', ...keys(others).flatMap((key) => [key, 'v'.repeat(bytes)]));
         await client.call('MSET', ...keys(100).flatMap((key) => [key, 'v']));
         await replica.flush();
         const { memoryBytesMax } = replica;
