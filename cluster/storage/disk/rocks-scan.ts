@@ -8,7 +8,7 @@ import type { StoreRow } from '../../ports/store.js';
 /** Maximum length of a range bound in the RocksDB binding. */
 const BOUND_BYTES_MAX = 2_000;
 /**
- * Key bytes, after the prefix shared with the upper bound, used in the binary search for the end of a corrupt block.
+ * Key bytes, after the prefix shared by its bounds, used in the binary search for the end of a corrupt block.
  */
 const SEARCHED_BYTES = 32;
 const DAMAGED = Buffer.alloc(0);
@@ -86,18 +86,33 @@ export class RocksScan {
    * upper bound if there is none.
    */
   #firstReadableAfter(damaged: Buffer): Buffer {
+    const above = this.#readableNear(damaged);
     let shared = 0;
-    while (shared < this.#to.length && damaged[shared] === this.#to[shared]) shared++;
+    while (shared < above.length && damaged[shared] === above[shared]) shared++;
     const bytes = shared + SEARCHED_BYTES;
     let below = numberOf(damaged, bytes);
-    let readable = numberOf(this.#to, bytes);
+    let readable = numberOf(above, bytes);
     while (readable - below > 1n) {
       const middle = (below + readable) / 2n;
       if (this.#isReadable(keyOf(middle, bytes))) readable = middle;
       else below = middle;
     }
     const found = keyOf(readable, bytes);
-    return found.compare(this.#to) < 0 && this.#isReadable(found) ? found : this.#to;
+    return found.compare(above) < 0 && this.#isReadable(found) ? found : above;
+  }
+
+  /**
+   * Tries ever shorter prefixes of `damaged`, so that the search stays near it, even among keys with a long common prefix
+   * or before another corrupt block.
+   */
+  #readableNear(damaged: Buffer): Buffer {
+    for (let bytes = Math.min(damaged.length, BOUND_BYTES_MAX); bytes > 0; bytes--) {
+      if (damaged[bytes - 1] === 0xff) continue;
+      const above = keyOf(numberOf(damaged, bytes) + 1n, bytes);
+      if (above.compare(this.#to) >= 0) break;
+      if (this.#isReadable(above)) return above;
+    }
+    return this.#to;
   }
 
   #isReadable(from: Buffer): boolean {
