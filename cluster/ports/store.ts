@@ -4,7 +4,10 @@ export interface StoreWrite {
   readonly value: Buffer | undefined;
 }
 
-/** One row of a scan. A damaged row has an empty value, which no valid row has. Its key may be wrong too. */
+/**
+ * One row of a scan. A damaged row has an empty value, which no valid row has. Its key may be wrong too, and it may stand
+ * for any number of unreadable rows before the next one.
+ */
 export interface StoreRow {
   readonly key: Buffer;
   readonly value: Buffer;

@@ -6,10 +6,19 @@
  * read that checks `data` first needs no snapshot: the tombstone that it finds was current at some time between its two
  * steps.
  */
-import type { DiskSpace, Store, StoreError, StoreScan, StoreWrite } from '../../ports/store.js';
+import type { DiskSpace, Store, StoreError, StoreRow, StoreScan, StoreWrite } from '../../ports/store.js';
 import { newestLiveSibling } from '../../versioning/encoded.js';
 import { STORAGE_KIND } from '../disk/layout.js';
 import { mergeScans } from '../disk/merged-scans.js';
+
+const DAMAGED = Buffer.alloc(0);
+
+class Tombstone implements StoreRow {
+  constructor(
+    readonly key: Buffer,
+    readonly value: Buffer,
+  ) {}
+}
 
 export class TombstoneStore implements Store {
   readonly diskSpace: DiskSpace;
@@ -40,8 +49,32 @@ export class TombstoneStore implements Store {
     if (skipsTombstones || !isRecord(from)) return live;
     const deleted = this.inner.scan(tombstoneKey(from), tombstoneKey(to), isReverse);
     const next: StoreScan['next'] = async (count, bytesMax) =>
-      (await deleted.next(count, bytesMax)).map(({ key, value }) => ({ key: withKind(key, STORAGE_KIND.data), value }));
-    return mergeScans(live, { next, close: () => deleted.close() }, isReverse);
+      (await deleted.next(count, bytesMax)).map(
+        ({ key, value }) => new Tombstone(withKind(key, STORAGE_KIND.data), value),
+      );
+    return this.#withoutStale(mergeScans(live, { next, close: () => deleted.close() }, isReverse));
+  }
+
+  /**
+   * A damaged row may stand for unreadable live rows, which then fail to hide their keys' old tombstones. Such a
+   * tombstone is returned as damaged too.
+   */
+  #withoutStale(scan: StoreScan): StoreScan {
+    let isAfterDamage = false;
+    const next: StoreScan['next'] = async (count, bytesMax) => {
+      const rows = await scan.next(count, bytesMax);
+      for (let at = 0; at < rows.length; at++) {
+        const row = rows[at];
+        if (!(row instanceof Tombstone)) isAfterDamage ||= row.value.length === 0;
+        else if (isAfterDamage && !(await this.#isAbsent(row.key))) rows[at] = { key: row.key, value: DAMAGED };
+      }
+      return rows;
+    };
+    return { next, close: () => scan.close() };
+  }
+
+  #isAbsent(key: Buffer): Promise<boolean> {
+    return new Promise((resolve) => this.inner.get(key, (error, value) => resolve((error ?? value) === undefined)));
   }
 
   close(): Promise<void> {
