@@ -27,6 +27,7 @@ export const SHORT_FORMS = {
   'integration/chaos': [],
   'integration/console/changes': ['JSON paths select exactly one value, *'],
   'integration/console/port': ['bad requests get an error message and leave the *'],
+  'integration/corrupt-tables': [],
   'integration/deploy/pre-stop': ['the denial of an expired token is reported as *'],
   'integration/dns/tls': [],
   'integration/durability': ['* acknowledged writes survive SIGKILL of all three nodes'],

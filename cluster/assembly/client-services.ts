@@ -76,7 +76,7 @@ export function assembleScans(base: NodeBase, { quorum }: QuorumServices, core: 
   const leadership = new Leadership(world, quorum.routes, quorum.leaders, keyspaces.of(''));
   const windows = new KeyWindows(world, replica, hashOfCluster(clusterKeys.current.scan));
   clusterKeys.onChange = ({ scan }) => windows.reorder(hashOfCluster(scan));
-  const responder = new ScanResponder(world, replica, keyspaces, quorum.routes.partitionCount, windows);
+  const responder = new ScanResponder(world, replica, keyspaces, quorum.routes, windows);
   queries.on(QUERY_KIND.scan, responder.answer);
   queries.on(QUERY_KIND.countKeys, keyCountHandler(replica));
   tasks.add('leadership', leadership);

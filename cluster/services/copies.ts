@@ -1,7 +1,7 @@
 /**
  * The definition of a complete copy, on which the health signals rest. A node has a complete copy of a replication
  * group if it holds the group, can be reached, and has caught up on the writes that it missed. Only the node itself
- * knows the other conditions: its store works, it has recovered the writes that it rejected, it has validated the
+ * knows the other conditions: its store works and is undamaged, it has recovered the writes that it rejected, it has validated the
  * partition, and it is a voter for any strict keys.
  */
 import type { Membership } from '../membership/membership.js';
@@ -26,7 +26,7 @@ interface CopiesDependencies {
   readonly routes: Routes;
   readonly leaders: Pick<LeaderSelection, 'isNodeCaughtUp' | 'termOf' | 'via'>;
   readonly hints: Pick<HintedHandoff, 'hintCountFor'>;
-  readonly replica: Pick<Replica, 'health' | 'serves'>;
+  readonly replica: Pick<Replica, 'damage' | 'health' | 'serves'>;
   readonly strict: Pick<Strict, 'voterState'>;
 }
 
@@ -94,6 +94,7 @@ export class Copies {
     if (hints.hintCountFor(target.id)) return false;
     if (target.peer !== undefined) return isReachable(target) || leaders.via(target.id) !== undefined;
     if (replica.health.isStoreFailing || catchUp.lacksRejectedWrites || this.#mayLackSoleWrites(group)) return false;
+    if (replica.damage.has(group.partition)) return false;
     // The old and the new voter overlap while a partition moves, so only `own` excludes a pending one.
     return replica.serves(group.partition) && strict.voterState(group) !== 'excluded';
   }

@@ -37,7 +37,7 @@ interface ReadinessDependencies extends Pick<ReadDependencies, 'keyspaces' | 'ro
     | 'isLinkExpected'
     | 'mayMissWrites'
     | 'via'
-    | 'yieldsForSpace'
+    | 'yieldsForDisk'
   >;
   readonly membership: Membership;
   readonly derived: DerivedData;
@@ -102,7 +102,7 @@ export class Readiness {
    */
   #awaitsCatchUp(): boolean {
     const { catchUp, hasGossiped, hasReachedPeers, leaders, peers } = this.deps;
-    if (this.#hasBeenReady || leaders.yieldsForSpace) return false;
+    if (this.#hasBeenReady || leaders.yieldsForDisk) return false;
     const others = [...peers.values()];
     const up = others.filter((peer) => peer.reachable() || leaders.isLinkExpected(peer.id));
     // Only gossip tells a node that its data directory is not the one that the cluster knows.

@@ -309,7 +309,7 @@ export class LeaderSelection implements LeaderView {
 
   checkStall(): void {
     if (this.#timer === undefined) return;
-    if (this.yieldsForSpace) this.stepDown();
+    if (this.yieldsForDisk) this.stepDown();
     const nowUs = this.deps.world.clock.monotonicUs();
     const isLate = nowUs - this.#checkedUs > STALL_MS * 1000;
     this.#checkedUs = nowUs;
@@ -326,9 +326,9 @@ export class LeaderSelection implements LeaderView {
     this.own.stepDown();
   }
 
-  /** HOT PATH. Whether this node leaves its keys to the others, because it could not store what it writes to them. */
-  get yieldsForSpace(): boolean {
-    return this.own.yieldsForSpace;
+  /** HOT PATH. See `OwnEligibility.yieldsForDisk`. */
+  get yieldsForDisk(): boolean {
+    return this.own.yieldsForDisk;
   }
 
   /** Sets the listener for each time this node becomes eligible again, after which it may need to catch up. */

@@ -21,8 +21,8 @@ export interface OwnEligibilityDependencies {
   readonly quorumChanges: Pick<QuorumChanges, 'onChange' | 'prefixesWithOtherN'>;
   /** How many nodes are on the ring. */
   readonly memberCount: () => number;
-  /** Whether the disk is nearly full. */
-  readonly lacksSpace: () => boolean;
+  /** Whether the disk is nearly full, or stored rows are damaged. */
+  readonly hasDiskFault: () => boolean;
   /** Whether this node is the only primary of some keys. */
   readonly isSolePrimary: () => boolean;
   /** Whether every node understands a share that applies to only some keyspaces. */
@@ -99,9 +99,9 @@ export class OwnEligibility {
 
   /** Call every `STALL_CHECK_MS`. */
   reviewShare(nowMs: number): void {
-    const { isSolePrimary, lacksSpace, memberCount, self } = this.deps;
+    const { isSolePrimary, hasDiskFault, memberCount, self } = this.deps;
     const { peers, share } = this;
-    const isFull = lacksSpace() && memberCount() > 1 && isSolePrimary() && share.isAllowed && peers.canAllLead;
+    const isFull = hasDiskFault() && memberCount() > 1 && isSolePrimary() && share.isAllowed && peers.canAllLead;
     if (share.withhold('full', isFull)) this.setClaims([]);
     if (!share.isWithheld && share.advance(nowMs, this.table.isCaughtUp(self))) this.setClaims(this.claimed);
   }
@@ -113,9 +113,9 @@ export class OwnEligibility {
     this.publish({ node: self, revoked: this.table.of(self).epoch });
   }
 
-  /** HOT PATH. Whether this node leaves its keys to the others, because it could not store what it writes to them. */
-  get yieldsForSpace(): boolean {
-    return this.deps.lacksSpace() && !this.deps.isSolePrimary() && this.peers.canAllLead;
+  /** HOT PATH. Whether this node leaves its keys to the others, because it may be unable to read or store them. */
+  get yieldsForDisk(): boolean {
+    return this.deps.hasDiskFault() && !this.deps.isSolePrimary() && this.peers.canAllLead;
   }
 
   /** Call after each change of the table that leaves this node ineligible. */
@@ -158,7 +158,7 @@ export class OwnEligibility {
     if (this.#isStopped) return;
     this.#timer ??= this.deps.world.timers.after(ms, () => {
       this.#timer = undefined;
-      if (this.yieldsForSpace || (this.#isUnready() && this.peers.canAllLead)) this.#becomeEligibleLater(LINK_POLL_MS);
+      if (this.yieldsForDisk || (this.#isUnready() && this.peers.canAllLead)) this.#becomeEligibleLater(LINK_POLL_MS);
       else if (linksMs <= 0 || this.peers.awaited().length === 0) this.#becomeEligible();
       else this.#becomeEligibleLater(LINK_POLL_MS, linksMs - LINK_POLL_MS);
     });

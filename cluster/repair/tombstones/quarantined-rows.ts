@@ -7,9 +7,9 @@ import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
 import type { Store } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
 import type { Partition } from '../../ring/slots.js';
+import { recordError } from '../../storage/cache/record.js';
 import { partitionRange, STORAGE_KIND, storedAddress } from '../../storage/disk/layout.js';
 import { writeRows } from '../../storage/disk/store-calls.js';
-import { readRow } from '../../storage/replica/partition-scan.js';
 import { LOG, type Replica } from '../../storage/replica/replica.js';
 import { withoutTrailer } from '../../versioning/encoded.js';
 import type { Peer } from '../../wire/peer.js';
@@ -59,9 +59,11 @@ export class QuarantinedRows {
       const mine = rows.filter(({ key }) => keyspaces.ofRow(storedAddress(key)).n === n);
       if (action === 'merge back') {
         const kept = await Promise.all(
-          mine.map((row) => {
-            const read = readRow(row, world.log);
-            return read === undefined || mergeRow(replica, read.address, withoutTrailer(read.record), LOG);
+          mine.map(({ key, value }) => {
+            const fault = recordError(value);
+            if (fault === undefined) return mergeRow(replica, storedAddress(key), withoutTrailer(value), LOG);
+            world.log.error({ key: key.toString('hex'), fault }, 'a stored record is damaged');
+            return true;
           }),
         );
         if (!kept.every((isStored) => isStored)) return false;

@@ -2,8 +2,10 @@
 
 import type { KeyGlob } from '../../bytes/glob.js';
 import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
+import type { Routes } from '../../placement/routes.js';
 import type { World } from '../../ports/world.js';
 import { Address } from '../../ring/address.js';
+import type { Partition } from '../../ring/slots.js';
 import { isLiveRecord } from '../../storage/cache/record.js';
 import type { Replica } from '../../storage/replica/replica.js';
 import type { QueryResponder } from '../../wire/queries.js';
@@ -31,29 +33,29 @@ export class ScanResponder {
     private readonly world: Pick<World, 'clock' | 'timers'>,
     private readonly replica: Replica,
     private readonly keyspaces: Keyspaces,
-    private readonly partitionCount: number,
+    private readonly routes: Pick<Routes, 'partitionCount' | 'placement'>,
     private readonly windows: KeyWindows,
   ) {}
 
   /** Answers `QUERY_KIND.scan`. */
   readonly answer: QueryResponder = (_from, body, respond) => {
-    const query = decodeScanQuery(body, this.partitionCount);
+    const query = decodeScanQuery(body, this.routes.partitionCount);
     if (query === undefined) respond(NOTHING);
-    else void this.pages(query).then((pages) => respond(encodeScanResponse(pages, query)));
+    else void this.pages(query, true).then((pages) => respond(encodeScanResponse(pages, query)));
   };
 
   /**
    * Returns one page per position, undefined where the local replica is unreadable or does not serve the partition.
    * Never rejects.
    */
-  async pages(query: ScanQuery): Promise<(ScanPage | undefined)[]> {
+  async pages(query: ScanQuery, isForPeer = false): Promise<(ScanPage | undefined)[]> {
     const { db, positions, filter } = query;
     const names = filter && nameFilterOf(filter);
     const pages: (ScanPage | undefined)[] = [];
     let deadline: Deadline | undefined;
     let bytesLeft = RESPONSE_BYTES;
     for (const position of positions) {
-      if (!this.replica.serves(position.partition)) {
+      if (!this.#serves(position.partition, isForPeer)) {
         pages.push(undefined);
         continue;
       }
@@ -70,6 +72,8 @@ export class ScanResponder {
         // Wait out the deadline, so that the requester does not retry in a tight loop.
         if (window === 'late') await deadline.passed;
       }
+      // The build may have met damage.
+      if (!this.#serves(position.partition, isForPeer)) window = undefined;
       if (window === undefined || window === 'late') {
         pages.push(window && { rows: [], upTo: position.after });
         continue;
@@ -80,6 +84,17 @@ export class ScanResponder {
     }
     deadline?.stop();
     return pages;
+  }
+
+  /**
+   * A damaged replica would omit keys. If it is the only one, it still serves this node's clients, so that they can save
+   * the other keys. `INFO health` tells them of the damage.
+   */
+  #serves(partition: Partition, isForPeer: boolean): boolean {
+    const { keyspaces, replica, routes } = this;
+    if (!replica.serves(partition)) return false;
+    if (!replica.damage.has(partition)) return true;
+    return !isForPeer && keyspaces.ns.some((n) => routes.placement(partition, n).n <= 1);
   }
 
   /** Builds a page. The window may list deleted keys, which yield no rows, so more than `count` keys may be checked. */
@@ -121,7 +136,7 @@ export class ScanResponder {
   /** Returns a row for each key that has a value of the filter's type, or undefined if a store read fails. */
   #rowsOf(
     { db, findsSiblings, filter }: ScanQuery,
-    partition: ScanPosition['partition'],
+    partition: Partition,
     keys: readonly HashedKey[],
     window: KeyWindow,
   ): Promise<(ScanRow | undefined)[] | undefined> {

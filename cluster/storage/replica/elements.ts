@@ -1,6 +1,6 @@
 /** Range reads and counts of a replica's collection elements. Merges the store's rows with newer records in memory. */
 
-import { type Store, StoreError, type StoreScan, type StoreWrite } from '../../ports/store.js';
+import { type Store, StoreError, type StoreRow, type StoreScan, type StoreWrite } from '../../ports/store.js';
 import { type Address, compareCursors, elementName, isElement } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { ObjectBytes } from '../../versioning/codec.js';
@@ -17,7 +17,7 @@ import { isHidden } from '../../versioning/staged-rows.js';
 import type { Entry } from '../cache/entry.js';
 import { ENTRY_OVERHEAD_BYTES } from '../cache/limits.js';
 import type { ObjectCache } from '../cache/object-cache.js';
-import { isLiveRecord, recordError } from '../cache/record.js';
+import { isLiveRecord } from '../cache/record.js';
 import type { RecordObserver } from '../cache/record-observer.js';
 import type { ChangedRows } from '../counts/changed-rows.js';
 import {
@@ -35,6 +35,8 @@ import type { Watermarks } from '../counts/watermarks.js';
 import { dataKey, STORAGE_KIND, storageKey, storedAddress, storedDb } from '../disk/layout.js';
 import { withOverlay } from '../disk/merged-scans.js';
 import { ELEMENTS_PER_READ_MIN, PAGE_ROWS_MAX, PENDING_ELEMENTS_MAX, SCAN_BYTES, SCAN_ROWS } from './limits.js';
+import type { StoreDamage } from './store-damage.js';
+import type { WarmUpObserver } from './warm-up.js';
 
 /** A range of elements, by name. */
 export interface ElementRange {
@@ -77,6 +79,7 @@ interface Dependencies {
   readonly cache: ObjectCache;
   readonly watermarks: Watermarks;
   readonly collections: CollectionCounts;
+  readonly damage: StoreDamage;
   /** Restores the partition's journaled records to the cache after a crash. */
   readonly restore: (partition: Partition) => void;
   /**
@@ -127,7 +130,7 @@ export class Elements {
     await this.#deps.whenRestored(owner.partition);
     return this.#scansOf(owner, {}, count, true).map((scan) => ({
       next: async () =>
-        (await scan.next(SCAN_ROWS, SCAN_BYTES)).map(({ key, value }) => elementOf(key, checkedRecord(key, value))),
+        (await scan.next(SCAN_ROWS, SCAN_BYTES)).map((row) => elementOf(row.key, this.#recordOf(owner, row))),
       close: () => scan.close(),
     }));
   }
@@ -254,7 +257,7 @@ export class Elements {
   }
 
   /** Wraps `observer` so that the warm-up scan also counts collection elements. */
-  counting(observer: RecordObserver): Pick<RecordObserver, 'begin' | 'found' | 'complete' | 'suspend'> {
+  counting(observer: RecordObserver): WarmUpObserver {
     const { collections } = this.#deps;
     return {
       begin: (partition) => {
@@ -270,9 +273,11 @@ export class Elements {
         collections.noteRun(address, newestDot(live), live);
         collections.found(address, versionFingerprint(live), extraElementsIn(live));
       },
-      complete: (partition) => {
+      complete: (partition, isIntact) => {
         observer.complete(partition);
-        collections.complete(partition);
+        // A collection whose rows were skipped must not count as empty, so each is then counted on first use.
+        if (isIntact) collections.complete(partition);
+        else collections.suspend(partition);
       },
       suspend: (partition) => {
         observer.suspend(partition);
@@ -295,9 +300,9 @@ export class Elements {
     const size = Math.min(range.limit, SCAN_ROWS);
     try {
       for (let found = await scan.next(size, SCAN_BYTES); found.length > 0; found = await scan.next(size, SCAN_BYTES)) {
-        for (const { key, value } of found) {
-          const record = this.#deps.watermarks.survivorsOf(owner.db, checkedRecord(key, value));
-          if (record !== undefined && !take(elementName(storedAddress(key)), record)) return;
+        for (const row of found) {
+          const record = this.#deps.watermarks.survivorsOf(owner.db, this.#recordOf(owner, row));
+          if (record !== undefined && !take(elementName(storedAddress(row.key)), record)) return;
         }
       }
     } finally {
@@ -369,9 +374,10 @@ export class Elements {
       let size = Math.min(SCAN_ROWS, Math.max(ELEMENTS_PER_READ_MIN, limit));
       for (let examined = 0; !isRead;) {
         const found = await scan.next(size, Math.min(bytesMax, SCAN_BYTES));
-        for (const { key, value } of found) {
+        for (const row of found) {
+          const { key, value } = row;
           const isStub = value.length === STUB_BYTES;
-          const record = isStub ? value : this.#liveRecord(storedDb(key), checkedRecord(key, value));
+          const record = isStub ? value : this.#liveRecord(storedDb(key), this.#recordOf(owner, row));
           if (record === undefined) continue;
           const address = storedAddress(key);
           const name = elementName(address);
@@ -394,6 +400,10 @@ export class Elements {
           return { ...range, from: `${elementName(storedAddress(found[found.length - 1].key))}\0` };
         size = Math.min(SCAN_ROWS, 2 * size);
       }
+    } catch (error) {
+      // A reverse scan fails at a corrupt block, instead of returning a damaged row.
+      if (error instanceof StoreError && error.isCorruption) this.#deps.damage.add(owner.partition, error.message);
+      throw error;
     } finally {
       await scan.close();
       const isAll = isRead && end === undefined;
@@ -449,6 +459,13 @@ export class Elements {
     return { writes };
   }
 
+  /** Throws `StoreError` for a damaged row, because skipping it would return a wrong range. */
+  #recordOf({ partition }: Address, row: StoreRow): Buffer {
+    const fault = this.#deps.damage.inspect(partition, row);
+    if (fault !== undefined) throw new StoreError(fault);
+    return row.value;
+  }
+
   /** Returns the record without its flushed versions, or undefined if the result is not live. */
   #liveRecord(db: number, record: Buffer | undefined): Buffer | undefined {
     const left = record && this.#deps.watermarks.survivorsOf(db, record);
@@ -479,13 +496,6 @@ function elementOf(key: Buffer, record: Buffer): Element {
 
 function rowBytes({ key }: Address, record: Buffer): number {
   return ENTRY_OVERHEAD_BYTES + key.length + record.length;
-}
-
-/** Throws `StoreError` for a corrupt record, because skipping it would return a wrong range. */
-function checkedRecord(key: Buffer, record: Buffer): Buffer {
-  const error = recordError(record);
-  if (error === undefined) return record;
-  throw new StoreError(`the row ${key.toString('hex')} is damaged: ${error}`);
 }
 
 function stubOf(record: Buffer): Buffer {

@@ -12,6 +12,7 @@ import type { Partition } from '../../ring/slots.js';
 import type { ObjectCache } from '../cache/object-cache.js';
 import { partitionRange, STORAGE_KIND, storedAddress } from '../disk/layout.js';
 import { FILTER_BACKOFF_POLLS, FILTER_PAUSE_MS, FILTER_POLL_MS, SCAN_BYTES, SCAN_ROWS } from './limits.js';
+import type { StoreDamage } from './store-damage.js';
 
 /** A row counts as one more row for each this many bytes, so that large values cannot make a rebuild costly. */
 const BYTES_PER_ROW = SCAN_BYTES / SCAN_ROWS;
@@ -20,6 +21,7 @@ export class FilterRebuilder {
   readonly #world: Pick<World, 'timers' | 'log'>;
   readonly #store: Store;
   readonly #cache: ObjectCache;
+  readonly #damage: StoreDamage;
   readonly #partitionCount: number;
   #timer: Timer | undefined;
   #running: Promise<void> | undefined;
@@ -28,10 +30,17 @@ export class FilterRebuilder {
   /** How many more rows the running rebuild may read. */
   #rowsLeft = 0;
 
-  constructor(world: Pick<World, 'timers' | 'log'>, store: Store, cache: ObjectCache, partitionCount: number) {
+  constructor(
+    world: Pick<World, 'timers' | 'log'>,
+    store: Store,
+    cache: ObjectCache,
+    damage: StoreDamage,
+    partitionCount: number,
+  ) {
     this.#world = world;
     this.#store = store;
     this.#cache = cache;
+    this.#damage = damage;
     this.#partitionCount = partitionCount;
   }
 
@@ -86,10 +95,10 @@ export class FilterRebuilder {
     try {
       while (!this.#isStopped && this.#rowsLeft >= 0) {
         const rows = await scan.next(SCAN_ROWS, SCAN_BYTES);
-        for (const { key, value } of rows) {
+        for (const row of rows) {
           // A damaged row may stand for a whole block, whose keys must not read as missing.
-          if (value.length === 0) this.#cache.markUnknown(partition);
-          else this.#note(storedAddress(key), value.length);
+          if (this.#damage.inspect(partition, row) !== undefined) this.#cache.markUnknown(partition);
+          else this.#note(storedAddress(row.key), row.value.length);
         }
         if (rows.length === 0) return true;
         if (rows.length === SCAN_ROWS)

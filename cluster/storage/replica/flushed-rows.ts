@@ -1,7 +1,6 @@
 /** Removes data deleted by FLUSHDB or FLUSHALL that is still in memory or in the store. */
 
-import type { Log } from '../../ports/log.js';
-import type { Store } from '../../ports/store.js';
+import type { Store, StoreRow } from '../../ports/store.js';
 import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { Entry } from '../cache/entry.js';
@@ -12,6 +11,7 @@ import type { KeyCounts, KeyTally } from '../counts/key-counts.js';
 import type { Watermarks } from '../counts/watermarks.js';
 import { STORAGE_KIND, storageBound } from '../disk/layout.js';
 import { scanMerged } from './partition-scan.js';
+import type { StoreDamage } from './store-damage.js';
 
 /** The parts of the replica that this needs. */
 interface Removal {
@@ -31,15 +31,22 @@ export type SweepResult = 'clean' | 'going' | 'busy' | 'not in memory';
 
 export class FlushedRows {
   readonly #store: Store;
-  readonly #log: Log;
+  readonly #damage: StoreDamage;
   readonly #cache: ObjectCache;
   readonly #counts: KeyCounts;
   readonly #watermarks: Watermarks;
   readonly #removal: Removal;
 
-  constructor(store: Store, log: Log, cache: ObjectCache, counts: KeyCounts, watermarks: Watermarks, removal: Removal) {
+  constructor(
+    store: Store,
+    damage: StoreDamage,
+    cache: ObjectCache,
+    counts: KeyCounts,
+    watermarks: Watermarks,
+    removal: Removal,
+  ) {
     this.#store = store;
-    this.#log = log;
+    this.#damage = damage;
     this.#cache = cache;
     this.#counts = counts;
     this.#watermarks = watermarks;
@@ -62,7 +69,8 @@ export class FlushedRows {
     const recounts = new Map(dbs.map((db) => [db, this.#recount(partition, db)]));
     const pending = this.#removal.pendingOf(partition).filter((entry) => recounts.has(entry.db));
     let isComplete = true;
-    await scanMerged(this.#store, this.#log, from, to, pending, async (rows) => {
+    const isDamaged = (row: StoreRow): boolean => this.#damage.inspect(partition, row) !== undefined;
+    await scanMerged(this.#store, isDamaged, from, to, pending, async (rows) => {
       const keys: Address[] = [];
       for (const { address, record } of rows) {
         const { db } = address;

@@ -20,6 +20,7 @@ import { dataKey } from '../disk/layout.js';
 import { FAILURE_LOG_PERIOD_US } from '../journal/limits.js';
 import type { EndOfTick } from './end-of-tick.js';
 import { HELD_SHARE_MAX, LOADS_MAX } from './limits.js';
+import type { StoreDamage } from './store-damage.js';
 
 const TOO_MANY_LOADS: Failure = { code: 'Overloaded', reason: 'too many keys are being read from the store' };
 const TOO_MUCH_HELD: Failure = {
@@ -42,6 +43,7 @@ export class KeyLoader {
   readonly #endOfTick: EndOfTick;
   readonly #apply: (entry: Entry, write: HeldWrite) => StoreResult;
   readonly #watermarks: Watermarks;
+  readonly #damage: StoreDamage;
   readonly #onDataLoss: () => void;
   readonly #onReadFailure: () => void;
   readonly #latency: LatencyRecorder;
@@ -62,6 +64,7 @@ export class KeyLoader {
     endOfTick: EndOfTick,
     apply: (entry: Entry, write: HeldWrite) => StoreResult,
     watermarks: Watermarks,
+    damage: StoreDamage,
     onDataLoss: () => void,
     onReadFailure: () => void,
   ) {
@@ -73,6 +76,7 @@ export class KeyLoader {
     this.#endOfTick = endOfTick;
     this.#apply = apply;
     this.#watermarks = watermarks;
+    this.#damage = damage;
     this.#latency = world.latencies.recorder('store read');
   }
 
@@ -168,7 +172,8 @@ export class KeyLoader {
    */
   #loadFailed(entry: Entry, operations: readonly HeldOperation[], reason: string, isDamaged: boolean): void {
     let failed = operations;
-    if (!isDamaged) this.#onReadFailure();
+    if (isDamaged) this.#damage.add(entry.partition, reason);
+    else this.#onReadFailure();
     if (isDamaged && operations.some(({ kind }) => kind !== 'load')) {
       this.#onDataLoss();
       entry.pinned = true;

@@ -29,6 +29,9 @@ export const GATED_PAUSE_MS = 50;
 export const FILTER_POLL_MS = 60_000;
 export const FILTER_BACKOFF_POLLS = 60;
 export const FILTER_PAUSE_MS = 10;
+/** The interval between checks of whether damaged partitions are repaired. It doubles while any damage remains. */
+export const DAMAGE_CHECK_MIN_MS = 5_000;
+export const DAMAGE_CHECK_MAX_MS = 300_000;
 /** Maximum uncheckpointed entries that a scan copies from memory in one tick. */
 export const PENDING_PER_PART = 1_024;
 /** Minimum element rows per store read, since some may be tombstones. */

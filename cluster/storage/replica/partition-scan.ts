@@ -1,8 +1,6 @@
-import type { Log } from '../../ports/log.js';
 import type { Store, StoreRow } from '../../ports/store.js';
 import { type Address, compareCursors } from '../../ring/address.js';
 import type { Entry } from '../cache/entry.js';
-import { recordError } from '../cache/record.js';
 import { storedAddress } from '../disk/layout.js';
 import { SCAN_BYTES, SCAN_ROWS } from './limits.js';
 
@@ -23,11 +21,11 @@ export type RecordFilter = (db: number, record: Buffer) => Buffer | undefined;
 
 /**
  * Scans the store from `from` to `to`, overlaid with the `dirty` entries, which must be collected in the same tick as
- * this call. Rejects with `StoreError`.
+ * this call. Skips the rows that `isDamaged` reports. Rejects with `StoreError`.
  */
 export async function scanMerged(
   store: Pick<Store, 'scan'>,
-  log: Log,
+  isDamaged: (row: StoreRow) => boolean,
   from: Buffer,
   to: Buffer,
   dirty: readonly Entry[],
@@ -42,8 +40,8 @@ export async function scanMerged(
       const stored = await scan.next(SCAN_ROWS, SCAN_BYTES);
       const rows: ScannedRow[] = [];
       for (const row of stored) {
-        const here = readRow(row, log);
-        if (here === undefined) continue;
+        if (isDamaged(row)) continue;
+        const here = { address: storedAddress(row.key), record: row.value };
         let next = over[at];
         while (next !== undefined && compareCursors(next.address, here.address) < 0) {
           take(next, rows, filter);
@@ -64,14 +62,6 @@ export async function scanMerged(
   } finally {
     await scan.close();
   }
-}
-
-/** Decodes a stored row. Logs an error and returns undefined if it is corrupt. */
-export function readRow(row: StoreRow, log: Log): ScannedRow | undefined {
-  const fault = recordError(row.value);
-  if (fault === undefined) return { address: storedAddress(row.key), record: row.value };
-  log.error({ key: row.key.toString('hex'), fault }, 'a stored record is damaged');
-  return undefined;
 }
 
 /** A row from memory. Without a record the key is deleted, whatever the store still has. */

@@ -36,11 +36,11 @@ export class ReplicaLifecycle {
 
   /** Stops the background work and resolves pending `whenWarm` calls. */
   async stop(): Promise<void> {
-    const { expiries, filterRebuilder, recovered, savedCounts, warmUp } = this.#parts;
+    const { damage, expiries, filterRebuilder, recovered, savedCounts, warmUp } = this.#parts;
     expiries.stop();
     recovered.stop();
     savedCounts.stop();
-    await Promise.all([filterRebuilder.stop(), warmUp.stop()]);
+    await Promise.all([damage.stop(), filterRebuilder.stop(), warmUp.stop()]);
   }
 
   /**

@@ -28,6 +28,7 @@ import { FilterRebuilder } from './filter-rebuilder.js';
 import { KeyLoader } from './key-loader.js';
 import { RecordWriter } from './record-writer.js';
 import { ReplicaScans } from './replica-scans.js';
+import { StoreDamage } from './store-damage.js';
 import { WarmUp } from './warm-up.js';
 import { WriteHealth } from './write-health.js';
 
@@ -67,7 +68,8 @@ export function assembleReplica(
   const size = new DataSize(partitionCount);
   const space = new Space(cache, size, world.random);
   const savedCounts = new SavedCounts(world, store, counts, watermarks, partitionCount);
-  const filterRebuilder = new FilterRebuilder(world, store, cache, partitionCount);
+  const damage = new StoreDamage(world, store);
+  const filterRebuilder = new FilterRebuilder(world, store, cache, damage, partitionCount);
   const expiry = new ExpiryStats(
     world.clock,
     (db) => cache.entriesOf(db),
@@ -76,7 +78,7 @@ export function assembleReplica(
   const { journal, recovered, queue } = assembleJournal(world, disk, cache, options, recoveredRows);
   const restore = (partition: Partition) => recovered.restorePartition(partition);
   const sorted = (partition: Partition) => cache.elements.prepare(partition, world.timers);
-  const scans = new ReplicaScans(store, world, cache, queue, watermarks, restore);
+  const scans = new ReplicaScans(store, world, cache, queue, watermarks, damage, restore);
   const state = { identity, store, cache, watermarks, counts, collections, size, space, expiry, journal, queue };
   const writer = new RecordWriter({ ...state, clock: expiryClock, observer });
   const endOfTick = new EndOfTick(world.timers);
@@ -88,6 +90,7 @@ export function assembleReplica(
     endOfTick,
     (entry, write) => writer.applyHeld(entry, write),
     watermarks,
+    damage,
     () => identity.requireNewEpoch(),
     () => void health.onMissedWrite(),
   );
@@ -96,6 +99,7 @@ export function assembleReplica(
     cache,
     watermarks,
     collections,
+    damage,
     restore,
     whenRestored: (partition) => recovered.whenRestored(partition)?.then(() => sorted(partition)) ?? sorted(partition),
   });
@@ -110,11 +114,12 @@ export function assembleReplica(
     elements.counting(observer),
     watermarks,
     expiries,
+    damage,
     partitionCount,
     isGated,
     recoveredRows.isEmpty,
   );
-  const background = { savedCounts, filterRebuilder, recovered, expiries, warmUp };
+  const background = { savedCounts, damage, filterRebuilder, recovered, expiries, warmUp };
   return { ...state, ...background, expiryClock, prefetcher, scans, writer, endOfTick, health, loader, elements };
 }
 

@@ -1,4 +1,4 @@
-import type { Store } from '../../ports/store.js';
+import type { Store, StoreRow } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
 import { compareCursors, DB_COUNT, isElement, type KeyCursor } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
@@ -9,6 +9,7 @@ import { STORAGE_KIND, storageBound, storageKey } from '../disk/layout.js';
 import type { WriteQueue } from '../journal/write-queue.js';
 import { PENDING_PER_PART } from './limits.js';
 import { type ScannedRow, scanMerged, type TakeRows } from './partition-scan.js';
+import type { StoreDamage } from './store-damage.js';
 
 /** The first entries of a range that may be newer than their store rows. */
 interface PendingEntries {
@@ -22,19 +23,21 @@ interface PendingEntries {
  */
 export class ReplicaScans {
   readonly #store: Store;
-  readonly #world: Pick<World, 'log' | 'timers'>;
+  readonly #world: Pick<World, 'timers'>;
   readonly #cache: ObjectCache;
   readonly #queue: WriteQueue;
   readonly #watermarks: Watermarks;
+  readonly #damage: StoreDamage;
   readonly #restore: (partition: Partition) => void;
 
   /** `restore` loads a partition's journaled records into the cache after a crash. */
   constructor(
     store: Store,
-    world: Pick<World, 'log' | 'timers'>,
+    world: Pick<World, 'timers'>,
     cache: ObjectCache,
     queue: WriteQueue,
     watermarks: Watermarks,
+    damage: StoreDamage,
     restore: (partition: Partition) => void,
   ) {
     this.#store = store;
@@ -42,13 +45,14 @@ export class ReplicaScans {
     this.#cache = cache;
     this.#queue = queue;
     this.#watermarks = watermarks;
+    this.#damage = damage;
     this.#restore = restore;
   }
 
   /**
    * Passes a partition's records to `takeRows` in batches, in (db, key) order, starting past `after` if given. Includes
    * tombstones and excludes flushed data. If many records are not checkpointed yet, the scan uses several successive
-   * snapshots. Rejects with `StoreError`.
+   * snapshots. Skips damaged rows, and reports them to `StoreDamage`. Rejects with `StoreError`.
    */
   scanPartition(partition: Partition, takeRows: TakeRows, after?: KeyCursor): Promise<void> {
     const from = after === undefined ? { db: 0, key: '' } : keyAfter(after);
@@ -84,6 +88,7 @@ export class ReplicaScans {
     const survivors = (db: number, record: Buffer): Buffer | undefined => this.#watermarks.survivorsOf(db, record);
     const bound = ({ db, key }: KeyCursor): Buffer =>
       key === '' ? storageBound(STORAGE_KIND.data, partition, db) : storageKey(STORAGE_KIND.data, partition, db, key);
+    const isDamaged = (row: StoreRow): boolean => this.#damage.inspect(partition, row) !== undefined;
     let isWanted = true;
     let part = 0;
     const take = async (rows: readonly ScannedRow[]): Promise<boolean> => {
@@ -96,7 +101,7 @@ export class ReplicaScans {
       if (sorting !== undefined) await sorting;
       // Do not yield to the event loop between here and the store snapshot.
       const { entries, rest }: PendingEntries = this.#pending(partition, begin, to);
-      await scanMerged(store, this.#world.log, bound(begin), bound(rest ?? to), entries, take, survivors);
+      await scanMerged(store, isDamaged, bound(begin), bound(rest ?? to), entries, take, survivors);
       begin = rest;
       part++;
     }

@@ -58,6 +58,7 @@ import { flushReplica, ReplicaLifecycle } from './replica-lifecycle.js';
 import { assembleReplica, type ReplicaOptions, type ReplicaParts, type ReplicaWorld } from './replica-parts.js';
 import type { ReplicaScans } from './replica-scans.js';
 import { type ReplicaStats, statsOf } from './replica-stats.js';
+import type { StoreDamage } from './store-damage.js';
 import { type Verification, verify } from './verify.js';
 import { CLOSED, DISK_FULL, grows, type WriteHealth } from './write-health.js';
 
@@ -69,6 +70,7 @@ export { RECORD_TRAILER_BYTES };
 export class Replica {
   readonly lifecycle: ReplicaLifecycle;
   readonly health: WriteHealth;
+  readonly damage: StoreDamage;
   readonly counts: KeyStats;
   readonly expiry: ExpiryStats;
   /** Finds and drops expired values. */
@@ -118,6 +120,7 @@ export class Replica {
     this.#walker = this.#cache.table.walker();
     this.lifecycle = new ReplicaLifecycle(parts);
     this.health = parts.health;
+    this.damage = parts.damage;
     this.counts = parts.counts;
     this.expiry = parts.expiry;
     this.space = parts.space;
@@ -394,7 +397,7 @@ export class Replica {
 
   /** Returns a sweeper for the flushed records still on this node. */
   flushedRows(): FlushedRows {
-    return new FlushedRows(this.#store, this.#world.log, this.#cache, this.#parts.counts, this.#watermarks, {
+    return new FlushedRows(this.#store, this.damage, this.#cache, this.#parts.counts, this.#watermarks, {
       pendingOf: (partition) => this.scans.pendingOf(partition),
       removeFlushed: (entry, waiter) => this.#writer.removeFlushed(entry, waiter),
       replace: (entry, record, waiter) => this.#writer.install(entry, record, objectLength(record), LOG, waiter),

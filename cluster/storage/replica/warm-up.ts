@@ -13,13 +13,16 @@ import { LOG } from '../cache/waiters.js';
 import type { ExpiryIndex } from '../counts/expiry-index.js';
 import type { KeyCounts } from '../counts/key-counts.js';
 import type { Watermarks } from '../counts/watermarks.js';
-import { kindRange, partitionRange, STORAGE_KIND } from '../disk/layout.js';
+import { kindRange, partitionRange, STORAGE_KIND, storedAddress } from '../disk/layout.js';
 import { RETRY_MAX_MS, RETRY_MIN_MS } from '../journal/limits.js';
 import type { WriteQueue } from '../journal/write-queue.js';
 import { GATED_PAUSE_MS, SCAN_BYTES, SCAN_ROWS, WARM_PAUSE_MS } from './limits.js';
-import { readRow } from './partition-scan.js';
+import type { StoreDamage } from './store-damage.js';
 
-type WarmUpObserver = Pick<RecordObserver, 'begin' | 'found' | 'complete' | 'suspend'>;
+export interface WarmUpObserver extends Pick<RecordObserver, 'begin' | 'found' | 'suspend'> {
+  /** Unless `isIntact`, the scan has skipped damaged rows. */
+  complete(partition: Partition, isIntact: boolean): void;
+}
 
 /**
  * Scans the store once in the background after startup. It counts the keys, reports every record to the observer
@@ -43,6 +46,7 @@ export class WarmUp {
   readonly #observer: WarmUpObserver;
   readonly #watermarks: Watermarks;
   readonly #expiries: ExpiryIndex;
+  readonly #damage: StoreDamage;
   readonly #isGated: (partition: Partition) => boolean;
   readonly #mayBeEmpty: boolean;
   #running: Promise<void> | undefined;
@@ -64,6 +68,7 @@ export class WarmUp {
     observer: WarmUpObserver,
     watermarks: Watermarks,
     expiries: ExpiryIndex,
+    damage: StoreDamage,
     partitionCount: number,
     isGated: (partition: Partition) => boolean,
     mayBeEmpty: boolean,
@@ -77,6 +82,7 @@ export class WarmUp {
     this.#observer = observer;
     this.#watermarks = watermarks;
     this.#expiries = expiries;
+    this.#damage = damage;
     this.#remaining = new Set(Array.from({ length: partitionCount }, (_, partition) => partition as Partition));
     this.#isGated = isGated;
     this.#mayBeEmpty = mayBeEmpty;
@@ -157,10 +163,7 @@ export class WarmUp {
       await scan.close();
     }
     if (!empty) return;
-    this.#forAll((partition) => {
-      this.#cache.endFill(partition);
-      this.#complete(partition);
-    });
+    this.#forAll((partition) => this.#complete(partition, true));
     this.#remaining.clear();
   }
 
@@ -179,9 +182,7 @@ export class WarmUp {
     } finally {
       await scan.close();
     }
-    if (this.#stopped) return;
-    if (isComplete) this.#cache.endFill(partition);
-    this.#complete(partition);
+    if (!this.#stopped) this.#complete(partition, isComplete);
   }
 
   #begin(partition: Partition): void {
@@ -191,9 +192,10 @@ export class WarmUp {
     this.#observer.begin(partition);
   }
 
-  #complete(partition: Partition): void {
+  #complete(partition: Partition, isIntact: boolean): void {
+    if (isIntact) this.#cache.endFill(partition);
     this.#counts.complete(partition);
-    this.#observer.complete(partition);
+    this.#observer.complete(partition, isIntact);
   }
 
   #suspend(partition: Partition): void {
@@ -225,12 +227,12 @@ export class WarmUp {
     while (!this.#stopped) {
       const rows = await scan.next(SCAN_ROWS, SCAN_BYTES);
       for (const stored of rows) {
-        const row = readRow(stored, this.#world.log);
-        if (row === undefined) {
+        if (this.#damage.inspect(partition, stored) !== undefined) {
           isComplete = false;
           continue;
         }
-        const { address, record } = row;
+        const address = storedAddress(stored.key);
+        const record = stored.value;
         // Most partitions have no dirty keys, so check the size first to avoid building a name for each row.
         if (dirty.size === 0 || !dirty.has(address.name)) {
           const { db } = address;

@@ -14,6 +14,8 @@ export function healthFields({ node, search }: Server): InfoField[] {
     ['nodes_lacking_copies', nodes.join(',')],
     ['read_epoch', node.copies.readEpoch(missing) ?? 'incomplete'],
     ['store_failing', Number(node.replica.health.isStoreFailing)],
+    ['store_damaged_partitions', node.replica.damage.size],
+    ['partitions_damaged_without_copy', withoutCopy.filter((partition) => node.replica.damage.has(partition)).length],
     ['search_over_limit', Number(search.indexes.statistics().overLimit.length > 0)],
   ];
 }

@@ -26,6 +26,8 @@ export class ExportWatch {
     const doubts: string[] = [];
     if (this.readEpoch === 'incomplete' || this.readEpoch !== (await readEpochOf(this.node)))
       doubts.push(`a node was down or catching up, so ${name} may lack keys of keyspaces with W = 1 or R + W <= N`);
+    if (await isDamaged(this.node))
+      doubts.push(`the only copy of some partitions is damaged, so ${name} may lack keys`);
     if (change !== undefined)
       doubts.push(`${change} during this run, so ${name} may lack keys or have them in another database`);
     if (this.wasCopying || (await isCopying(this.node)))
@@ -39,6 +41,11 @@ export class ExportWatch {
 /** Undefined for a node of release 1.1.0, or without the permission. */
 async function readEpochOf(node: CommandClient): Promise<string | undefined> {
   return /^read_epoch:(\w+)/m.exec(String(await node.call('INFO', 'health')))?.[1];
+}
+
+/** Only the connected node scans a damaged partition. Other nodes refuse to. */
+async function isDamaged(node: CommandClient): Promise<boolean> {
+  return /^partitions_damaged_without_copy:[1-9]/m.test(String(await node.call('INFO', 'health')));
 }
 
 /** Whether the cluster replicates from Redis, and has no complete copy. The offset is 0 until it has one. */

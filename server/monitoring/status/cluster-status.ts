@@ -9,6 +9,7 @@ import {
   LOST,
   NO_MAJORITY,
   SEARCH_OVER_LIMIT,
+  STORE_DAMAGED,
   STORE_FAILING,
   STRICT_TRANSITION,
 } from './faults.js';
@@ -162,6 +163,7 @@ function problemsIn(info: InfoFields): string[] {
     [LOST]: Number(info.get('transfer_partitions_lost')) > 0,
     [NO_MAJORITY]: Number(info.get('strict_partitions_without_majority')) > 0,
     [SEARCH_OVER_LIMIT]: info.get('search_over_limit') === '1',
+    [STORE_DAMAGED]: Number(info.get('store_damaged_partitions')) > 0,
     [STORE_FAILING]: info.get('store_failing') === '1',
     [STRICT_TRANSITION]: info.get('strict_state') === 'turning',
   };

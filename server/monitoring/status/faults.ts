@@ -10,6 +10,7 @@ export const EXPIRED = 'its TLS certificate has expired';
 export const LOST = 'it has taken over partitions whose copies were all lost';
 export const NO_MAJORITY = 'it leads strict keys that have no majority';
 export const SEARCH_OVER_LIMIT = 'an index does not fit in search-maxmemory';
+export const STORE_DAMAGED = 'some of its stored data is damaged';
 export const STORE_FAILING = 'it cannot write to its disk';
 export const STRICT_TRANSITION = 'it waits for a change of the strict keyspaces';
 
@@ -26,6 +27,8 @@ const REMEDIES: Readonly<Record<string, string>> = {
     'Start the nodes that are down. If a majority have lost their data directories: `DYNAMO STRICT RESET`.',
   [SEARCH_OVER_LIMIT]:
     'Searches of that index can fail. Raise the limit with `CONFIG SET search-maxmemory`, or drop an index. The log names it.',
+  [STORE_DAMAGED]:
+    'If this lasts, replace its data directory. If it has the only copy of any key, first run `cartwheel backup FILE` against it.',
   [STORE_FAILING]: 'Recent writes are only in its memory. Read its log, and repair or replace the disk.',
   [STRICT_TRANSITION]: 'Run `DYNAMO STRICT` on that node to see what it is waiting for.',
 };

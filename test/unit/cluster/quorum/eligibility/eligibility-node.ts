@@ -84,7 +84,7 @@ export class EligibilityNode {
         readersMin: 1,
         memberCount: () => nodes,
         evicts: () => false,
-        lacksSpace: () => false,
+        hasDiskFault: () => false,
         isSolePrimary: () => false,
         hasShareScopes: () => this.hasShareScopes,
         hasWordClaims: () => this.hasWordClaims,

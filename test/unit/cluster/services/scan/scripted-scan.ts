@@ -12,7 +12,6 @@ import { ScanResponder } from '../../../../../cluster/services/scan/scan-respond
 import { KeyWindows } from '../../../../../cluster/services/scan/windows.js';
 import type { FakePeer } from '../../../fake-peer.js';
 import { ScriptedNode, type ScriptedOptions } from '../../../scripted-node.js';
-import { PARTITIONS } from '../../storage/replica/opened-replica.js';
 
 const hashOf = hashOfCluster(deriveKeys('a secret of some length', 0).scan);
 const WALK_MS = 60_000;
@@ -29,8 +28,8 @@ export class ScriptedScan {
     keyspaces: Keyspaces,
   ) {
     this.node = { ...scripted.node, keyspaces };
-    const { world, replica } = this.node;
-    this.responder = new ScanResponder(world, replica, keyspaces, PARTITIONS, new KeyWindows(world, replica, hashOf));
+    const { world, replica, routes } = this.node;
+    this.responder = new ScanResponder(world, replica, keyspaces, routes, new KeyWindows(world, replica, hashOf));
     this.walk = new KeyspaceWalk(this.node, this.responder, scripted.core.openSession(), { has: () => true });
   }
 

@@ -81,7 +81,7 @@ test('a damaged record is a failed read, and no part of it is served', async (t)
   };
   await world.timers.until(write(first.store, [damaged]));
   const opened = await OpenedReplica.openWarm(world, { disk: await first.stop() });
-  t.true(world.log.errors().includes('a stored record is damaged'));
+  t.true(world.log.errors().includes('a stored partition is damaged'));
   t.is(opened.count(), 1);
   t.is(opened.peek('k'), undefined);
   await t.throwsAsync(opened.get('k'), { message: 'StoreFailed' });

@@ -1,0 +1,94 @@
+/**
+ * Tracks the partitions whose stored rows are damaged. A damaged row may stand for any number of unreadable ones, so
+ * such a partition is not a complete copy. Repair can replace a damaged row, but not a corrupt block of a RocksDB table.
+ */
+
+import { type Store, StoreError, type StoreRow } from '../../ports/store.js';
+import type { Timer } from '../../ports/timers.js';
+import type { World } from '../../ports/world.js';
+import type { Partition } from '../../ring/slots.js';
+import { recordError } from '../cache/record.js';
+import { partitionRange, STORAGE_KIND } from '../disk/layout.js';
+import { DAMAGE_CHECK_MAX_MS, DAMAGE_CHECK_MIN_MS, SCAN_BYTES, SCAN_ROWS } from './limits.js';
+
+export class StoreDamage {
+  readonly #world: Pick<World, 'timers' | 'log'>;
+  readonly #store: Store;
+  readonly #partitions = new Set<Partition>();
+  #timer: Timer | undefined;
+  #running: Promise<void> | undefined;
+  #isStopped = false;
+
+  constructor(world: Pick<World, 'timers' | 'log'>, store: Store) {
+    this.#world = world;
+    this.#store = store;
+  }
+
+  /** HOT PATH. The number of damaged partitions. */
+  get size(): number {
+    return this.#partitions.size;
+  }
+
+  has(partition: Partition): boolean {
+    return this.#partitions.has(partition);
+  }
+
+  /** Marks the partition as damaged until a later check can read all of it. */
+  add(partition: Partition, reason: string): void {
+    if (this.has(partition)) return;
+    this.#partitions.add(partition);
+    this.#world.log.error({ partition, reason }, 'a stored partition is damaged');
+    if (this.#timer === undefined) this.#checkAfter(DAMAGE_CHECK_MIN_MS);
+  }
+
+  /** Returns what is wrong with a scanned row, if anything, and then marks its partition. */
+  inspect(partition: Partition, { key, value }: StoreRow): string | undefined {
+    const fault = recordError(value);
+    if (fault === undefined) return undefined;
+    const reason = `the row ${key.toString('hex')} is damaged: ${fault}`;
+    this.add(partition, reason);
+    return reason;
+  }
+
+  /** Resolves once any running check has released its store snapshot. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#timer?.stop();
+    await this.#running;
+  }
+
+  #checkAfter(delayMs: number): void {
+    if (this.#isStopped) return;
+    this.#timer = this.#world.timers.after(delayMs, () => {
+      this.#running = this.#checkAll().then(() => {
+        this.#timer = undefined;
+        if (this.size > 0) this.#checkAfter(Math.min(DAMAGE_CHECK_MAX_MS, 2 * delayMs));
+      });
+    });
+  }
+
+  async #checkAll(): Promise<void> {
+    for (const partition of [...this.#partitions]) {
+      if (!(await this.#isIntact(partition))) continue;
+      this.#partitions.delete(partition);
+      this.#world.log.info({ partition }, 'a damaged partition is repaired');
+    }
+  }
+
+  async #isIntact(partition: Partition): Promise<boolean> {
+    const { from, to } = partitionRange(STORAGE_KIND.data, partition);
+    const scan = this.#store.scan(from, to);
+    try {
+      while (!this.#isStopped) {
+        const rows = await scan.next(SCAN_ROWS, SCAN_BYTES);
+        if (rows.length === 0) return true;
+        if (rows.some(({ value }) => recordError(value) !== undefined)) break;
+      }
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+    } finally {
+      await scan.close();
+    }
+    return false;
+  }
+}

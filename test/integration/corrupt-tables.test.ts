@@ -1,0 +1,115 @@
+/** A corrupt table block hides an unknown number of rows. No reply may treat them as absent. */
+import { randomBytes } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import { Redis } from 'ioredis';
+import type { NodeProcess } from '../../scripts/harness/processes/node-process.js';
+import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
+import { CATCH_UP_MS, dirOf, runProgram, STOP_MS, TestCluster } from './processes.js';
+
+const COUNT = 1_000;
+/** The names share a long prefix, past which a scan must find the end of the block. */
+const names = Array.from({ length: COUNT }, (_, at) => `${'prefix:'.repeat(8)}${COUNT + at}`);
+/** Random values do not compress, so they appear verbatim in a table. */
+const values = names.map(() => randomBytes(75).toString('base64'));
+const pairs = names.flatMap((name, at) => [name, values[at]]);
+
+async function start(t: ExecutionContext, nodeCount: number): Promise<TestCluster> {
+  const cluster = await TestCluster.start({ nodeCount, args: ['--partitions', '4'] });
+  t.teardown(() => cluster.close());
+  return cluster;
+}
+
+/** A clean shutdown writes all rows to tables. */
+async function restart(cluster: TestCluster, index: number, corruptValue?: string): Promise<NodeProcess> {
+  await cluster.node(index).stop(STOP_MS, () => undefined);
+  const dir = join(dirOf(cluster.node(index)), 'store');
+  for (const file of readdirSync(dir, { recursive: true, encoding: 'utf8' })) {
+    if (corruptValue === undefined || !/\.(sst|values)$/.test(file)) continue;
+    const bytes = readFileSync(join(dir, file));
+    // Compression may split a value, so look for any part of it.
+    const at = Math.max(...[10, 40, 70].map((from) => bytes.indexOf(corruptValue.slice(from, from + 16))));
+    if (at >= 0) writeFileSync(join(dir, file), bytes.with(at, bytes[at] ^ 1));
+  }
+  await cluster.revive(index);
+  return cluster.node(index);
+}
+
+function untilHealth({ port }: NodeProcess, field: string): Promise<void> {
+  return waitUntil(field, CATCH_UP_MS, async () => {
+    const info = String(await sendCommand(port, 'INFO', 'health'));
+    return info.includes(field) || info;
+  });
+}
+
+function runTool({ port }: NodeProcess, ...args: string[]) {
+  return runProgram(process.execPath, [...nodeFlags(), NODE_PROGRAM, ...args, '-p', port]);
+}
+
+test.serial('a single node returns no old tombstone, and reports that its backup is incomplete', async (t) => {
+  const cluster = await start(t, 1);
+  await sendCommand(cluster.node(0).port, 'MSET', ...names.flatMap((name) => [name, 'old']));
+  await sendCommand(cluster.node(0).port, 'DEL', ...names);
+  await sendCommand((await restart(cluster, 0)).port, 'MSET', ...pairs);
+  const node = await restart(cluster, 0, values[COUNT / 2]);
+  await untilHealth(node, 'store_damaged_partitions:1');
+  const listed = (await sendCommand(node.port, 'KEYS', '*')) as string[];
+  t.true(listed.length > 0.9 * COUNT && listed.length < COUNT, `${listed.length} keys`);
+  const client = new Redis(node.port, '127.0.0.1');
+  t.teardown(() => client.disconnect());
+  for (const [at, name] of names.entries()) {
+    const reply = await client.get(name).catch(({ message }) => message.split(' ')[0]);
+    t.true(reply === values[at] || reply === 'IOERR', `${name}: ${reply}`);
+  }
+  const file = join(cluster.dir, 'saved.rdb');
+  const backup = await runTool(node, 'backup', file);
+  t.is(backup.code, 1);
+  t.regex(backup.errorOutput, /is damaged/);
+  t.true(existsSync(file));
+  t.regex((await runTool(node, 'status')).output, /stored data is damaged/);
+});
+
+test.serial('a single node does not count the unreadable fields of a hash as absent', async (t) => {
+  const cluster = await start(t, 1);
+  await sendCommand(cluster.node(0).port, 'HSET', 'hash', ...pairs);
+  const node = await restart(cluster, 0, values[COUNT / 2]);
+  await untilHealth(node, 'store_damaged_partitions:1');
+  const length = await sendCommand(node.port, 'HLEN', 'hash').catch(({ message }) => message.split(' ')[0]);
+  t.true(length === COUNT || length === 'IOERR', `${length}`);
+});
+
+test.serial('a damaged leader leaves its keys to the others, and backups stay complete', async (t) => {
+  const cluster = await start(t, 3);
+  await sendCommand(cluster.node(0).port, 'HSET', 'hash', ...pairs);
+  const slot = Number(await sendCommand(cluster.node(0).port, 'CLUSTER', 'KEYSLOT', 'hash'));
+  const slots = (await sendCommand(cluster.node(0).port, 'CLUSTER', 'SLOTS')) as [number, number, [string, number]][];
+  const leader = cluster.ports.indexOf(slots.find(([from, to]) => from <= slot && slot <= to)?.[2][1] ?? 0);
+  await waitUntil(
+    'the replicas agree',
+    CATCH_UP_MS,
+    async () => (await runTool(cluster.node(0), 'status')).code === 0 || 'no',
+  );
+  const node = await restart(cluster, leader, values[COUNT / 2]);
+  await untilHealth(node, 'store_damaged_partitions:1');
+  await untilHealth(node, 'readiness:ready');
+  for (const port of cluster.ports) {
+    t.is(await sendCommand(port, 'HSET', 'hash', names[0], values[0]), 0);
+    t.deepEqual(((await sendCommand(port, 'HVALS', 'hash')) as string[]).sort(), values.toSorted());
+  }
+  const backup = await runTool(node, 'backup', join(cluster.dir, 'saved.rdb'));
+  t.is(backup.code, 0, backup.errorOutput);
+});
+
+test.serial('a partition is no longer damaged once its damaged value is replaced', async (t) => {
+  const cluster = await start(t, 1);
+  const value = randomBytes(3_000).toString('base64');
+  await sendCommand(cluster.node(0).port, 'SET', 'key', value);
+  const node = await restart(cluster, 0, value);
+  await untilHealth(node, 'store_damaged_partitions:1');
+  t.is(await sendCommand(node.port, 'SET', 'key', value), 'OK');
+  await untilHealth(node, 'store_damaged_partitions:0');
+  t.is((await runTool(node, 'status')).code, 0);
+});
