@@ -92,6 +92,7 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
   #localVersion: ObjectBytes | null = null;
   #sending = false;
   #hasLateReplica = false;
+  #hasRefusingPrimary = false;
   #finished = false;
 
   constructor(
@@ -157,8 +158,10 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     this.#advance();
   }
 
-  failed(peer: Peer): void {
-    this.#endedMask |= bitOf(this.#positionOf(peer));
+  failed(peer: Peer, reason?: string): void {
+    const position = this.#positionOf(peer);
+    this.#endedMask |= bitOf(position);
+    this.#hasRefusingPrimary ||= reason === 'refused' && position < this.placement.n;
     this.#tally.discard();
     // A request can fail synchronously inside the send loop. That loop then tries the next replica.
     if (this.#sending) return;
@@ -200,7 +203,14 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     return leaders.mayMissWrites(this.placement, w, responders);
   }
 
-  /** Likewise for a write under another N or W, which any node may have. */
+  /** A fallback has no writes for a primary that is up, so its lack of the key proves nothing. */
+  #isOnlyCopyUnreadable(): boolean {
+    const { isPrimary, n } = this.placement;
+    if (n > 1 || this.#merged !== null) return false;
+    return isPrimary ? this.#localFailure !== undefined : this.#hasRefusingPrimary;
+  }
+
+  /** Like `#mayMissWrites`, for a write under another N or W, which any node may have. */
   #mayMissOtherWrites(): boolean {
     const { address, node, placement } = this;
     if (!node.quorumChanges.affect(address)) return false;
@@ -300,7 +310,9 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
       this.#finish(this.#localFailure ?? { code: 'ReadQuorumNotMet', answered: tally.successes, needed: this.#r });
     }
     if (verdict !== QUORUM_MET || (tally.successes < this.#responsesWanted && tally.outstanding > 0)) return;
-    if (!this.#mayMissWrites() && !this.#mayMissOtherWrites()) this.#finish(undefined);
+    if (this.#isOnlyCopyUnreadable())
+      this.#finish(this.#localFailure ?? { code: 'ReadQuorumNotMet', answered: 0, needed: this.#r });
+    else if (!this.#mayMissWrites() && !this.#mayMissOtherWrites()) this.#finish(undefined);
     else if (tally.outstanding === 0 && !this.#queryNext(this.node.world.clock.monotonicUs(), true)) {
       const { n, targets } = this.placement;
       const needed = Math.max(targets.length - Math.min(this.keyspace.w, n), tally.successes) + 1;
