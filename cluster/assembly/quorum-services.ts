@@ -77,7 +77,7 @@ export class QuorumServices {
         readersMin: Math.min(...keyspaces.rows().map(({ r }) => r)),
         memberCount: () => membership.members().length,
         evicts: () => replica.space.isEvicting,
-        hasDiskFault: () => replica.health.isDiskShort || replica.damage.size > 0,
+        hasDiskFault: () => replica.health.isDiskShort || replica.damage.hasCorruptTable,
         isSolePrimary: () =>
           keyspaces.ns.some((n) => routes.own(n).some((partition) => routes.placement(partition, n).n <= 1)),
         hintCountFor: (id) => this.hints.hintCountFor(id),

@@ -4,14 +4,14 @@ export interface StoreWrite {
   readonly value: Buffer | undefined;
 }
 
-/**
- * One row of a scan. A damaged row has an empty value, which no valid row has. Its key may be wrong too, and it may stand
- * for any number of unreadable rows before the next one.
- */
+/** One row of a scan. A damaged row has an empty value, which no valid row has. Its key may be wrong too. */
 export interface StoreRow {
   readonly key: Buffer;
   readonly value: Buffer;
 }
+
+/** The value of a damaged row that stands for a corrupt table block, which no write can repair. Compare by identity. */
+export const GAP: Buffer = Buffer.alloc(0);
 
 /** Iterates over rows in key order, or in reverse, from a snapshot taken when the scan was opened. */
 export interface StoreScan {

@@ -59,6 +59,12 @@ export class Copies {
     return routes.own(n).filter((partition) => counts({ partition, n }));
   }
 
+  /** The partitions of this node whose stored rows are damaged. */
+  damaged(): Partition[] {
+    const { keyspaces, replica, routes } = this.deps;
+    return routes.own(Math.max(...keyspaces.ns)).filter((partition) => replica.damage.has(partition));
+  }
+
   missing(): MissingCopies {
     const { keyspaces, membership, routes } = this.deps;
     const memberCount = membership.members().length;

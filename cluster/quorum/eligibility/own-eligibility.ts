@@ -21,7 +21,7 @@ export interface OwnEligibilityDependencies {
   readonly quorumChanges: Pick<QuorumChanges, 'onChange' | 'prefixesWithOtherN'>;
   /** How many nodes are on the ring. */
   readonly memberCount: () => number;
-  /** Whether the disk is nearly full, or stored rows are damaged. */
+  /** Whether the disk is nearly full, or has a corrupt table. */
   readonly hasDiskFault: () => boolean;
   /** Whether this node is the only primary of some keys. */
   readonly isSolePrimary: () => boolean;

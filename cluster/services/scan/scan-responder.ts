@@ -87,14 +87,16 @@ export class ScanResponder {
   }
 
   /**
-   * A damaged replica would omit keys. If it is the only one, it still serves this node's clients, so that they can save
-   * the other keys. `INFO health` tells them of the damage.
+   * A damaged replica would omit keys, so it serves only scans that read all other replicas too. If it is the only one,
+   * it serves this node's clients, so that they can save the other keys. `INFO health` tells them of the damage.
    */
   #serves(partition: Partition, isForPeer: boolean): boolean {
     const { keyspaces, replica, routes } = this;
     if (!replica.serves(partition)) return false;
     if (!replica.damage.has(partition)) return true;
-    return !isForPeer && keyspaces.ns.some((n) => routes.placement(partition, n).n <= 1);
+    const replicas = (n: number): number => routes.placement(partition, n).n;
+    if (keyspaces.ns.some((n) => replicas(n) <= 1)) return !isForPeer;
+    return keyspaces.rows().some(({ n, r }) => r >= replicas(n));
   }
 
   /** Builds a page. The window may list deleted keys, which yield no rows, so more than `count` keys may be checked. */

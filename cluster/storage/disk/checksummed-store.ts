@@ -16,6 +16,7 @@ import { partOf } from '../../bytes/short-bytes.js';
 import { writeU32 } from '../../bytes/words.js';
 import {
   type DiskSpace,
+  GAP,
   type Store,
   StoreError,
   type StoreRow,
@@ -103,7 +104,7 @@ class ChecksummedStore implements Store {
     return {
       next: async (count, bytesMax) => {
         const rows: StoreRow[] = await scan.next(count, bytesMax);
-        return rows.map(({ key, value }) => ({ key, value: verify(key, value) ?? DAMAGED }));
+        return rows.map(({ key, value }) => ({ key, value: value === GAP ? GAP : (verify(key, value) ?? DAMAGED) }));
       },
       close: () => scan.close(),
     };

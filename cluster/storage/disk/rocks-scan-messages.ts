@@ -4,7 +4,7 @@
  *     key length u32le | value length u32le | key | value
  */
 import { copyOf } from '../../bytes/short-bytes.js';
-import type { StoreRow } from '../../ports/store.js';
+import { GAP, type StoreRow } from '../../ports/store.js';
 
 const HEADER_BYTES = 8;
 /** A page ends once it has this size, so that other scans can run. */
@@ -71,7 +71,10 @@ export function unpackPage(page: Page, rows: StoreRow[]): void {
   for (let at = 0; at < bytes.length;) {
     const valueAt = at + HEADER_BYTES + bytes.readUInt32LE(at);
     const end = valueAt + bytes.readUInt32LE(at + 4);
-    rows.push({ key: copyOf(bytes, at + HEADER_BYTES, valueAt), value: copyOf(bytes, valueAt, end) });
+    rows.push({
+      key: copyOf(bytes, at + HEADER_BYTES, valueAt),
+      value: end === valueAt ? GAP : copyOf(bytes, valueAt, end),
+    });
     at = end;
   }
 }

@@ -1,6 +1,6 @@
 /** Range reads and counts of a replica's collection elements. Merges the store's rows with newer records in memory. */
 
-import { type Store, StoreError, type StoreRow, type StoreScan, type StoreWrite } from '../../ports/store.js';
+import { GAP, type Store, StoreError, type StoreRow, type StoreScan, type StoreWrite } from '../../ports/store.js';
 import { type Address, compareCursors, elementName, isElement } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { ObjectBytes } from '../../versioning/codec.js';
@@ -273,10 +273,10 @@ export class Elements {
         collections.noteRun(address, newestDot(live), live);
         collections.found(address, versionFingerprint(live), extraElementsIn(live));
       },
-      complete: (partition, isIntact) => {
+      complete: (partition, hasAllElements) => {
         observer.complete(partition);
         // A collection whose rows were skipped must not count as empty, so each is then counted on first use.
-        if (isIntact) collections.complete(partition);
+        if (hasAllElements) collections.complete(partition);
         else collections.suspend(partition);
       },
       suspend: (partition) => {
@@ -402,7 +402,8 @@ export class Elements {
       }
     } catch (error) {
       // A reverse scan fails at a corrupt block, instead of returning a damaged row.
-      if (error instanceof StoreError && error.isCorruption) this.#deps.damage.add(owner.partition, error.message);
+      if (error instanceof StoreError && error.isCorruption)
+        this.#deps.damage.inspect(owner.partition, { key: dataKey(high), value: GAP });
       throw error;
     } finally {
       await scan.close();

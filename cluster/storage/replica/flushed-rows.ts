@@ -1,6 +1,6 @@
 /** Removes data deleted by FLUSHDB or FLUSHALL that is still in memory or in the store. */
 
-import type { Store, StoreRow } from '../../ports/store.js';
+import { GAP, type Store, type StoreRow } from '../../ports/store.js';
 import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { Entry } from '../cache/entry.js';
@@ -9,7 +9,8 @@ import { DEAD, EXPIRING, livenessOf } from '../cache/record.js';
 import type { WriteWaiter } from '../cache/waiters.js';
 import type { KeyCounts, KeyTally } from '../counts/key-counts.js';
 import type { Watermarks } from '../counts/watermarks.js';
-import { STORAGE_KIND, storageBound } from '../disk/layout.js';
+import { STORAGE_KIND, storageBound, storedAddress, storedDb } from '../disk/layout.js';
+import { writeRows } from '../disk/store-calls.js';
 import { scanMerged } from './partition-scan.js';
 import type { StoreDamage } from './store-damage.js';
 
@@ -69,7 +70,12 @@ export class FlushedRows {
     const recounts = new Map(dbs.map((db) => [db, this.#recount(partition, db)]));
     const pending = this.#removal.pendingOf(partition).filter((entry) => recounts.has(entry.db));
     let isComplete = true;
-    const isDamaged = (row: StoreRow): boolean => this.#damage.inspect(partition, row) !== undefined;
+    const damaged: Buffer[] = [];
+    const isDamaged = (row: StoreRow): boolean => {
+      if (this.#damage.inspect(partition, row) === undefined) return false;
+      if (row.value !== GAP && recounts.has(storedDb(row.key))) damaged.push(row.key);
+      return true;
+    };
     await scanMerged(this.#store, isDamaged, from, to, pending, async (rows) => {
       const keys: Address[] = [];
       for (const { address, record } of rows) {
@@ -84,10 +90,21 @@ export class FlushedRows {
       return isComplete;
     });
     if (!isComplete) return;
+    for (const key of damaged) await this.#removeDamaged(key);
     for (const [db, { upTo, before, found }] of recounts) {
       // If another flush has reset the counts meanwhile, its own scan corrects them.
       if (this.#watermarks.of(db) === upTo) this.#counts.correct(partition, db, before, found);
     }
+  }
+
+  /**
+   * A damaged row does not tell whether it was flushed. If it was written since, its value is lost here anyway. Without
+   * it, the partition can count as intact again.
+   */
+  async #removeDamaged(key: Buffer): Promise<void> {
+    const isDamaged = await new Promise((resolve) => this.#store.get(key, (error) => resolve(error?.isCorruption)));
+    if (isDamaged === true && this.#cache.find(storedAddress(key)) === undefined)
+      await writeRows(this.#store, [{ key, value: undefined }], false);
   }
 
   #recount(partition: Partition, db: number): { upTo: number; before: KeyTally; found: KeyTally } {

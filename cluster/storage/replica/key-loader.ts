@@ -176,6 +176,7 @@ export class KeyLoader {
     else this.#onReadFailure();
     if (isDamaged && operations.some(({ kind }) => kind !== 'load')) {
       this.#onDataLoss();
+      this.#damage.onReplace(entry.address);
       entry.pinned = true;
       entry.loading = false;
       failed = operations.filter((operation) => {

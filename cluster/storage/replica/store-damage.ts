@@ -1,17 +1,22 @@
 /**
- * Tracks the partitions whose stored rows are damaged. A damaged row may stand for any number of unreadable ones, so
- * such a partition is not a complete copy. Repair can replace a damaged row, but not a corrupt block of a RocksDB table.
+ * Tracks the partitions whose stored rows are damaged, and which are therefore not complete copies. A write can replace
+ * a damaged row, but not a corrupt block of a RocksDB table.
  */
 
-import { type Store, StoreError, type StoreRow } from '../../ports/store.js';
+import { GAP, type Store, StoreError, type StoreRow } from '../../ports/store.js';
 import type { Timer } from '../../ports/timers.js';
 import type { World } from '../../ports/world.js';
+import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import { recordError } from '../cache/record.js';
 import { partitionRange, STORAGE_KIND } from '../disk/layout.js';
 import { DAMAGE_CHECK_MAX_MS, DAMAGE_CHECK_MIN_MS, SCAN_BYTES, SCAN_ROWS } from './limits.js';
 
 export class StoreDamage {
+  /** Called before a write replaces a damaged row, whose version may have been newer. */
+  onReplace: (address: Address) => void = () => undefined;
+  /** Whether a scan has met a corrupt table block. */
+  hasCorruptTable = false;
   readonly #world: Pick<World, 'timers' | 'log'>;
   readonly #store: Store;
   readonly #partitions = new Set<Partition>();
@@ -22,11 +27,6 @@ export class StoreDamage {
   constructor(world: Pick<World, 'timers' | 'log'>, store: Store) {
     this.#world = world;
     this.#store = store;
-  }
-
-  /** HOT PATH. The number of damaged partitions. */
-  get size(): number {
-    return this.#partitions.size;
   }
 
   has(partition: Partition): boolean {
@@ -45,7 +45,10 @@ export class StoreDamage {
   inspect(partition: Partition, { key, value }: StoreRow): string | undefined {
     const fault = recordError(value);
     if (fault === undefined) return undefined;
-    const reason = `the row ${key.toString('hex')} is damaged: ${fault}`;
+    this.hasCorruptTable ||= value === GAP;
+    const name = key.toString('hex');
+    const reason =
+      value === GAP ? `a table block near the row ${name} is corrupt` : `the row ${name} is damaged: ${fault}`;
     this.add(partition, reason);
     return reason;
   }
@@ -62,7 +65,7 @@ export class StoreDamage {
     this.#timer = this.#world.timers.after(delayMs, () => {
       this.#running = this.#checkAll().then(() => {
         this.#timer = undefined;
-        if (this.size > 0) this.#checkAfter(Math.min(DAMAGE_CHECK_MAX_MS, 2 * delayMs));
+        if (this.#partitions.size > 0) this.#checkAfter(Math.min(DAMAGE_CHECK_MAX_MS, 2 * delayMs));
       });
     });
   }

@@ -6,12 +6,18 @@
  * read that checks `data` first needs no snapshot: the tombstone that it finds was current at some time between its two
  * steps.
  */
-import type { DiskSpace, Store, StoreError, StoreRow, StoreScan, StoreWrite } from '../../ports/store.js';
+import {
+  type DiskSpace,
+  GAP,
+  type Store,
+  type StoreError,
+  type StoreRow,
+  type StoreScan,
+  type StoreWrite,
+} from '../../ports/store.js';
 import { newestLiveSibling } from '../../versioning/encoded.js';
 import { STORAGE_KIND } from '../disk/layout.js';
 import { mergeScans } from '../disk/merged-scans.js';
-
-const DAMAGED = Buffer.alloc(0);
 
 class Tombstone implements StoreRow {
   constructor(
@@ -55,18 +61,15 @@ export class TombstoneStore implements Store {
     return this.#withoutStale(mergeScans(live, { next, close: () => deleted.close() }, isReverse));
   }
 
-  /**
-   * A damaged row may stand for unreadable live rows, which then fail to hide their keys' old tombstones. Such a
-   * tombstone is returned as damaged too.
-   */
+  /** The live rows in a gap fail to hide their keys' old tombstones, so those are returned as gaps too. */
   #withoutStale(scan: StoreScan): StoreScan {
-    let isAfterDamage = false;
+    let isAfterGap = false;
     const next: StoreScan['next'] = async (count, bytesMax) => {
       const rows = await scan.next(count, bytesMax);
       for (let at = 0; at < rows.length; at++) {
         const row = rows[at];
-        if (!(row instanceof Tombstone)) isAfterDamage ||= row.value.length === 0;
-        else if (isAfterDamage && !(await this.#isAbsent(row.key))) rows[at] = { key: row.key, value: DAMAGED };
+        if (!(row instanceof Tombstone)) isAfterGap ||= row.value === GAP;
+        else if (isAfterGap && !(await this.#isAbsent(row.key))) rows[at] = { key: row.key, value: GAP };
       }
       return rows;
     };

@@ -1,7 +1,7 @@
-import { type Store, StoreError, type StoreScan } from '../../ports/store.js';
+import { GAP, type Store, StoreError, type StoreScan } from '../../ports/store.js';
 import type { Timer } from '../../ports/timers.js';
 import type { World } from '../../ports/world.js';
-import { type Address, addressName } from '../../ring/address.js';
+import { type Address, addressName, isElement } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import { firstExpiryMs } from '../../versioning/expired.js';
 import type { DataSize } from '../cache/data-size.js';
@@ -13,16 +13,18 @@ import { LOG } from '../cache/waiters.js';
 import type { ExpiryIndex } from '../counts/expiry-index.js';
 import type { KeyCounts } from '../counts/key-counts.js';
 import type { Watermarks } from '../counts/watermarks.js';
-import { kindRange, partitionRange, STORAGE_KIND, storedAddress } from '../disk/layout.js';
+import { kindRange, partitionRange, STORAGE_KIND, storedAddress, storedDb } from '../disk/layout.js';
 import { RETRY_MAX_MS, RETRY_MIN_MS } from '../journal/limits.js';
 import type { WriteQueue } from '../journal/write-queue.js';
 import { GATED_PAUSE_MS, SCAN_BYTES, SCAN_ROWS, WARM_PAUSE_MS } from './limits.js';
 import type { StoreDamage } from './store-damage.js';
 
 export interface WarmUpObserver extends Pick<RecordObserver, 'begin' | 'found' | 'suspend'> {
-  /** Unless `isIntact`, the scan has skipped damaged rows. */
-  complete(partition: Partition, isIntact: boolean): void;
+  complete(partition: Partition, hasAllElements: boolean): void;
 }
+
+/** The damaged rows that a scan has skipped. */
+type Skipped = 'nothing' | 'keys' | 'possibly elements';
 
 /**
  * Scans the store once in the background after startup. It counts the keys, reports every record to the observer
@@ -163,7 +165,7 @@ export class WarmUp {
       await scan.close();
     }
     if (!empty) return;
-    this.#forAll((partition) => this.#complete(partition, true));
+    this.#forAll((partition) => this.#complete(partition, 'nothing'));
     this.#remaining.clear();
   }
 
@@ -173,16 +175,16 @@ export class WarmUp {
     const scan = this.#store.scan(from, to);
     this.#begin(partition);
     const dirty = this.#countDirty(partition);
-    let isComplete = false;
+    let skipped: Skipped;
     try {
-      isComplete = await this.#readAll(scan, partition, dirty);
+      skipped = await this.#readAll(scan, partition, dirty);
     } catch (error) {
       this.#suspend(partition);
       throw error;
     } finally {
       await scan.close();
     }
-    if (!this.#stopped) this.#complete(partition, isComplete);
+    if (!this.#stopped) this.#complete(partition, skipped);
   }
 
   #begin(partition: Partition): void {
@@ -192,10 +194,10 @@ export class WarmUp {
     this.#observer.begin(partition);
   }
 
-  #complete(partition: Partition, isIntact: boolean): void {
-    if (isIntact) this.#cache.endFill(partition);
+  #complete(partition: Partition, skipped: Skipped): void {
+    if (skipped === 'nothing') this.#cache.endFill(partition);
     this.#counts.complete(partition);
-    this.#observer.complete(partition, isIntact);
+    this.#observer.complete(partition, skipped !== 'possibly elements');
   }
 
   #suspend(partition: Partition): void {
@@ -221,14 +223,15 @@ export class WarmUp {
     return dirty;
   }
 
-  /** Returns whether every row is now in the cache or in the Bloom filter. */
-  async #readAll(scan: StoreScan, partition: Partition, dirty: ReadonlySet<string>): Promise<boolean> {
-    let isComplete = true;
+  /** Puts every intact row in the cache or in the Bloom filter. */
+  async #readAll(scan: StoreScan, partition: Partition, dirty: ReadonlySet<string>): Promise<Skipped> {
+    let skipped: Skipped = 'nothing';
     while (!this.#stopped) {
       const rows = await scan.next(SCAN_ROWS, SCAN_BYTES);
       for (const stored of rows) {
         if (this.#damage.inspect(partition, stored) !== undefined) {
-          isComplete = false;
+          if (stored.value === GAP || isElement({ db: storedDb(stored.key) })) skipped = 'possibly elements';
+          else if (skipped === 'nothing') skipped = 'keys';
           continue;
         }
         const address = storedAddress(stored.key);
@@ -245,10 +248,10 @@ export class WarmUp {
         const expiresMs = firstExpiryMs(record);
         if (expiresMs !== 0) this.#expiries.add(address, expiresMs);
       }
-      if (rows.length === 0) return isComplete;
+      if (rows.length === 0) break;
       if (rows.length === SCAN_ROWS) await this.#sleep(WARM_PAUSE_MS);
     }
-    return false;
+    return skipped;
   }
 
   #fill(address: Address, record: Buffer): boolean {
