@@ -1,6 +1,6 @@
 /**
  * A node that may have lost data must not vote, so a voter is identified by its node id and a random data directory id.
- * A new directory gets a new id, as does one found to be an outdated copy.
+ * A new directory gets a new id, as does one found to be an outdated copy, or damaged.
  *
  * Outdated copies are detected by the *sync count*, the number of synced batches. Nodes send it with every message and
  * remember their peers' counts. A process that started below its directory's last known count is running on an outdated
@@ -38,7 +38,7 @@ const DIR_ID_BYTES = 6;
 const INCARNATION_MAX = 2 ** 30;
 
 export class DirectoryIds {
-  /** Called when the local data directory is found to be an outdated copy. */
+  /** Called when the local data directory is found to be outdated or damaged. */
   onStale: () => void = () => undefined;
   readonly #world: Pick<World, 'random' | 'log'>;
   readonly #saved: DirectoryState | undefined;
@@ -88,9 +88,13 @@ export class DirectoryIds {
    * id.
    */
   markStale(incarnation: number): void {
-    if (incarnation !== this.own.incarnation) return;
+    if (incarnation === this.own.incarnation) this.renew('the data folder is an older copy');
+  }
+
+  /** Takes a new directory id, because this node may lack writes that it has voted for. */
+  renew(reason: string): void {
     this.#own = this.#newState(undefined, this.own.syncCount);
-    this.#world.log.warn({}, 'the data folder is an older copy: it copies strict keys from others before it votes');
+    this.#world.log.warn({}, `${reason}: it copies strict keys from others before it votes`);
     this.onStale();
   }
 

@@ -76,6 +76,11 @@ export class Strict implements StrictKeys, BackgroundTask {
     this.answer = rpc.answer;
     this.#voting = new Voting(node, rows);
     serveRows(node, this.#voting);
+    // The lost version may have been this node's part of a majority. With fewer than three replicas, all have it.
+    base.replica.damage.onReplace = (address) => {
+      const { n } = routes.placement(address.partition, base.keyspaces.ofRow(address).n);
+      if (n > 2 && this.covers(address)) dirIds.renew('the data folder has a damaged strict key');
+    };
     const transitionParts: TransitionParts = {
       ...parts,
       bootstrap: (n) => this.#bootstrap(n),
