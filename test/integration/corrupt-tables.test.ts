@@ -8,34 +8,44 @@ import type { NodeProcess } from '../../scripts/harness/processes/node-process.j
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
-import { CATCH_UP_MS, dirOf, runProgram, STOP_MS, TestCluster } from './processes.js';
+import { CATCH_UP_MS, dirOf, READY_MS, runProgram, STOP_MS, TestCluster, waitUntilCaughtUp } from './processes.js';
 
 const COUNT = 1_000;
 /** The names share a long prefix, past which a scan must find the end of the block. */
 const names = Array.from({ length: COUNT }, (_, at) => `${'prefix:'.repeat(8)}${COUNT + at}`);
 /** Random values do not compress, so they appear verbatim in a table. */
 const values = names.map(() => randomBytes(75).toString('base64'));
+/** Goes to a value file, where damage affects only its own row. */
+const LONG_VALUE = randomBytes(3_000).toString('base64');
 const pairs = names.flatMap((name, at) => [name, values[at]]);
 
-async function start(t: ExecutionContext, nodeCount: number): Promise<TestCluster> {
-  const cluster = await TestCluster.start({ nodeCount, args: ['--partitions', '4'] });
+async function start(t: ExecutionContext, nodeCount: number, ...args: string[]): Promise<TestCluster> {
+  const cluster = await TestCluster.start({ nodeCount, args: ['--partitions', '4', ...args] });
   t.teardown(() => cluster.close());
   return cluster;
 }
 
+async function stop(cluster: TestCluster, index: number): Promise<void> {
+  await cluster.node(index).stop(STOP_MS, () => undefined);
+}
+
 /** A clean shutdown writes all rows to tables. */
 async function restart(cluster: TestCluster, index: number, corruptValue?: string): Promise<NodeProcess> {
-  await cluster.node(index).stop(STOP_MS, () => undefined);
-  const dir = join(dirOf(cluster.node(index)), 'store');
+  await stop(cluster, index);
+  if (corruptValue !== undefined) flipBit(cluster.node(index), corruptValue);
+  await cluster.revive(index);
+  return cluster.node(index);
+}
+
+function flipBit(node: NodeProcess, corruptValue: string): void {
+  const dir = join(dirOf(node), 'store');
   for (const file of readdirSync(dir, { recursive: true, encoding: 'utf8' })) {
-    if (corruptValue === undefined || !/\.(sst|values)$/.test(file)) continue;
+    if (!/\.(sst|values)$/.test(file)) continue;
     const bytes = readFileSync(join(dir, file));
     // Compression may split a value, so look for any part of it.
     const at = Math.max(...[10, 40, 70].map((from) => bytes.indexOf(corruptValue.slice(from, from + 16))));
     if (at >= 0) writeFileSync(join(dir, file), bytes.with(at, bytes[at] ^ 1));
   }
-  await cluster.revive(index);
-  return cluster.node(index);
 }
 
 function untilHealth({ port }: NodeProcess, field: string): Promise<void> {
@@ -69,6 +79,12 @@ test.serial('a single node returns no old tombstone, and reports that its backup
   t.is(backup.code, 1);
   t.regex(backup.errorOutput, /is damaged/);
   t.true(existsSync(file));
+  t.true(
+    await sendCommand(node.port, 'SAVE').then(
+      () => false,
+      ({ message }) => /is damaged/.test(message),
+    ),
+  );
   t.regex((await runTool(node, 'status')).output, /stored data is damaged/);
 });
 
@@ -103,13 +119,56 @@ test.serial('a damaged leader leaves its keys to the others, and backups stay co
   t.is(backup.code, 0, backup.errorOutput);
 });
 
-test.serial('a partition is no longer damaged once its damaged value is replaced', async (t) => {
-  const cluster = await start(t, 1);
-  const value = randomBytes(3_000).toString('base64');
-  await sendCommand(cluster.node(0).port, 'SET', 'key', value);
-  const node = await restart(cluster, 0, value);
-  await untilHealth(node, 'store_damaged_partitions:1');
-  t.is(await sendCommand(node.port, 'SET', 'key', value), 'OK');
-  await untilHealth(node, 'store_damaged_partitions:0');
-  t.is((await runTool(node, 'status')).code, 0);
+for (const words of [['SET', 'key', LONG_VALUE], ['FLUSHALL']]) {
+  test.serial(`${words[0]} clears the damage of a value`, async (t) => {
+    const cluster = await start(t, 1);
+    await sendCommand(cluster.node(0).port, 'SET', 'key', LONG_VALUE);
+    const node = await restart(cluster, 0, LONG_VALUE);
+    await untilHealth(node, 'store_damaged_partitions:1');
+    t.is(await sendCommand(node.port, ...words), 'OK');
+    await untilHealth(node, 'store_damaged_partitions:0');
+    t.is((await runTool(node, 'status')).code, 0);
+  });
+}
+
+test.serial('two nodes list all keys although one has a corrupt block', async (t) => {
+  const cluster = await start(t, 2);
+  await sendCommand(cluster.node(0).port, 'MSET', ...pairs);
+  await untilHealth(await restart(cluster, 0, values[COUNT / 2]), 'store_damaged_partitions:1');
+  await untilHealth(cluster.node(0), 'readiness:ready');
+  // A read needs both replicas, so the scan fails until anti-entropy has replaced the unreadable keys.
+  const count = async (port: number) => ((await sendCommand(port, 'KEYS', '*')) as string[]).length;
+  await waitUntil('the keys are repaired', CATCH_UP_MS, async () => (await count(cluster.ports[0])) > 0 || 'no keys');
+  for (const port of cluster.ports) t.is(await count(port), COUNT);
+});
+
+test.serial('with N = 1, a damaged key fails through every node', async (t) => {
+  const cluster = await start(t, 2, '--n', '1', '--r', '1', '--w', '1');
+  await sendCommand(cluster.node(0).port, 'SET', 'key', LONG_VALUE);
+  for (const index of [0, 1]) await untilHealth(await restart(cluster, index, LONG_VALUE), 'readiness:ready');
+  for (const port of cluster.ports)
+    await t.throwsAsync(sendCommand(port, 'GET', 'key'), { message: /IOERR|CLUSTERDOWN/ });
+});
+
+test.serial('a voter whose strict key is damaged forms no majority with one that missed the write', async (t) => {
+  const cluster = await start(t, 3, '--strict', 'yes');
+  const { port } = cluster.node(0);
+  const untilReply = (expected: string, ...words: string[]) =>
+    waitUntil(words[0], CATCH_UP_MS, async () => (await sendCommand(port, ...words)) === expected || 'another reply');
+  await untilReply('OK', 'SET', 'key', 'old');
+  await waitUntilCaughtUp(cluster.ports);
+  await stop(cluster, 1);
+  await untilReply('OK', 'SET', 'key', LONG_VALUE);
+  await stop(cluster, 2);
+  await stop(cluster, 0);
+  const node = cluster.node(0);
+  flipBit(node, LONG_VALUE);
+  for (const index of [0, 1]) void cluster.node(index).launch();
+  await node.ready(1, READY_MS);
+  await waitUntil('the old value replaces the damaged one', CATCH_UP_MS, () => {
+    return readFileSync(node.start.logPath, 'utf8').includes('damaged strict key') || node.logTail();
+  });
+  await t.throwsAsync(sendCommand(port, 'GET', 'key'));
+  await cluster.revive(2);
+  await untilReply(LONG_VALUE, 'GET', 'key');
 });

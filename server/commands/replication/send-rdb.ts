@@ -14,6 +14,7 @@ import { randomBytes } from 'node:crypto';
 import type { IndexArguments } from '../../datatypes/rdb/index-aux.js';
 import { type Loss, type ModuleType, RDB_VERSION } from '../../datatypes/rdb/rdb-codec.js';
 import { type FileContent, KeyExport } from '../../migration/import-export/export-keys.js';
+import { isOnlyCopyDamaged, ONLY_COPY_DAMAGED } from '../../migration/import-export/export-watch.js';
 import { unnamedFile } from '../../migration/import-export/unnamed-file.js';
 import { keyOf } from '../../migration/to-redis/copy-state.js';
 import type { StreamedReply } from '../../migration/to-redis/streamed-reply.js';
@@ -41,7 +42,7 @@ export interface DumpOptions {
 }
 
 /**
- * If the length must be sent first, buffers the file in `dir`. Rejects if nodes stay unreachable or the client
+ * If the length must be sent first, buffers the file in `dir`. Rejects if nodes stay unreachable, keys are damaged, or the client
  * disconnects.
  */
 export async function sendDump(
@@ -63,6 +64,7 @@ export async function sendDump(
     });
     keys.openSpool = () => unnamedFile(dir);
     await keys.run(() => undefined, content);
+    if (await isOnlyCopyDamaged(client)) throw new Error(ONLY_COPY_DAMAGED);
     return { databases: keys.databases, inexact, moduleTypes: [...keys.ofModules.keys()], indexes: keys.indexes };
   };
   if (supportsEof) {

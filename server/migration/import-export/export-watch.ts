@@ -3,6 +3,8 @@
 import { DatabaseWatch } from './database-watch.js';
 import type { CommandClient } from './export-keys.js';
 
+export const ONLY_COPY_DAMAGED = 'the only copy of some partitions is damaged';
+
 export class ExportWatch {
   private constructor(
     private readonly node: CommandClient,
@@ -26,8 +28,7 @@ export class ExportWatch {
     const doubts: string[] = [];
     if (this.readEpoch === 'incomplete' || this.readEpoch !== (await readEpochOf(this.node)))
       doubts.push(`a node was down or catching up, so ${name} may lack keys of keyspaces with W = 1 or R + W <= N`);
-    if (await isDamaged(this.node))
-      doubts.push(`the only copy of some partitions is damaged, so ${name} may lack keys`);
+    if (await isOnlyCopyDamaged(this.node)) doubts.push(`${ONLY_COPY_DAMAGED}, so ${name} may lack keys`);
     if (change !== undefined)
       doubts.push(`${change} during this run, so ${name} may lack keys or have them in another database`);
     if (this.wasCopying || (await isCopying(this.node)))
@@ -44,7 +45,7 @@ async function readEpochOf(node: CommandClient): Promise<string | undefined> {
 }
 
 /** Only the connected node scans a damaged partition. Other nodes refuse to. */
-async function isDamaged(node: CommandClient): Promise<boolean> {
+export async function isOnlyCopyDamaged(node: CommandClient): Promise<boolean> {
   return /^partitions_damaged_without_copy:[1-9]/m.test(String(await node.call('INFO', 'health')));
 }
 

@@ -2,9 +2,11 @@
  * Copies a cluster to a Redis until it is stopped. After a lost connection it reconnects, to other nodes if necessary,
  * and compares all keys.
  */
+
 import { setTimeout } from 'node:timers/promises';
 import { type NodeAddress, RemoteServerError } from '../../client/connection-options.js';
 import { durationText } from '../../monitoring/status/format.js';
+import { isOnlyCopyDamaged, ONLY_COPY_DAMAGED } from '../import-export/export-watch.js';
 import { namedFirst } from './cluster-nodes.js';
 import { CopySession, type CopyTarget } from './copy-session.js';
 import { CopyState, keyOf } from './copy-state.js';
@@ -168,6 +170,7 @@ export class CopyRun {
     this.warnings = await reconcile(source, this.#timeouts);
     await session.finish();
     if (source.outage !== undefined) throw new FatalCopyError(source.outage);
+    if (await isOnlyCopyDamaged(await source.database(0))) throw new FatalCopyError(ONLY_COPY_DAMAGED);
   }
 
   #copyTarget(target: RedisTarget): CopyTarget {

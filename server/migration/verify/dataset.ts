@@ -9,6 +9,7 @@ import { type InfoFields, readInfo } from '../../client/info-text.js';
 import type { NodeReply } from '../../client/node-client.js';
 import type { ServerClock } from '../../types/comparison/key-reader.js';
 import { SourceNodes } from '../from-redis/source-nodes.js';
+import { isOnlyCopyDamaged, ONLY_COPY_DAMAGED } from '../import-export/export-watch.js';
 import { type Argument, Connection } from './connection.js';
 import { SCAN_COUNT } from './limits.js';
 
@@ -87,7 +88,7 @@ export class Dataset {
     return this.#servers[0].hasDatabase(database);
   }
 
-  /** Yields every key that exists throughout the scan at least once. */
+  /** Yields every key that exists throughout the scan at least once, or rejects. */
   async *keys(database: number): AsyncGenerator<readonly Buffer[], void> {
     const options = ['COUNT', `${SCAN_COUNT}`, ...(this.isCartwheel ? ['SCOPE', 'cluster'] : [])];
     for (const server of this.#servers) {
@@ -101,6 +102,9 @@ export class Dataset {
         yield keys;
       } while (cursor !== '0');
     }
+    const call = (...words: readonly Argument[]): Promise<NodeReply> =>
+      requestOrThrow(this.#seed, database, [...words]);
+    if (this.isCartwheel && (await isOnlyCopyDamaged({ call }))) throw new Error(ONLY_COPY_DAMAGED);
   }
 
   serverOf(key: Buffer): Connection {
