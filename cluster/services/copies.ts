@@ -65,6 +65,12 @@ export class Copies {
     return routes.own(Math.max(...keyspaces.ns)).filter((partition) => replica.damage.has(partition));
   }
 
+  /** Those of `damaged` of which no node has a complete copy, in some keyspace. */
+  damagedOnlyCopies(): Partition[] {
+    const { ns } = this.deps.keyspaces;
+    return this.damaged().filter((partition) => ns.some((n) => this.completeAt({ partition, n }).length === 0));
+  }
+
   missing(): MissingCopies {
     const { keyspaces, membership, routes } = this.deps;
     const memberCount = membership.members().length;

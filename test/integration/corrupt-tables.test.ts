@@ -142,12 +142,15 @@ test.serial('two nodes list all keys although one has a corrupt block', async (t
   for (const port of cluster.ports) t.is(await count(port), COUNT);
 });
 
-test.serial('with N = 1, a damaged key fails through every node', async (t) => {
+test.serial('with N = 1, a damaged key fails through every node, and its node cannot leave', async (t) => {
   const cluster = await start(t, 2, '--n', '1', '--r', '1', '--w', '1');
   await sendCommand(cluster.node(0).port, 'SET', 'key', LONG_VALUE);
   for (const index of [0, 1]) await untilHealth(await restart(cluster, index, LONG_VALUE), 'readiness:ready');
   for (const port of cluster.ports)
     await t.throwsAsync(sendCommand(port, 'GET', 'key'), { message: /IOERR|CLUSTERDOWN/ });
+  const infos = await Promise.all(cluster.ports.map((port) => sendCommand(port, 'INFO', 'health')));
+  const damaged = infos.findIndex((info) => String(info).includes('partitions_damaged_without_copy:1'));
+  await t.throwsAsync(sendCommand(cluster.ports[damaged], 'DYNAMO', 'LEAVE'), { message: /only copy/ });
 });
 
 test.serial('a voter whose strict key is damaged forms no majority with one that missed the write', async (t) => {

@@ -97,6 +97,10 @@ function leave({ server, slot }: Call): void {
     return;
   }
   if (state !== 'member') fail(`ERR this node is ${STATE_WORDS[state]}`);
+  if (server.node.copies.damagedOnlyCopies().length > 0)
+    fail(
+      'ERR this node has the only copy of some damaged partitions. Back them up, and replace its data directory first',
+    );
   void replyAfterChange(server, slot, membership.leave());
 }
 

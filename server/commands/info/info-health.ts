@@ -6,7 +6,6 @@ export function healthFields({ node, search }: Server): InfoField[] {
   const unready = node.readiness.check();
   const missing = node.copies.missing();
   const { short, withoutCopy, nodes } = missing;
-  const damaged = node.copies.damaged();
   return [
     ['readiness', unready?.state ?? 'ready'],
     ['readiness_reason', unready?.reason ?? ''],
@@ -15,8 +14,8 @@ export function healthFields({ node, search }: Server): InfoField[] {
     ['nodes_lacking_copies', nodes.join(',')],
     ['read_epoch', node.copies.readEpoch(missing) ?? 'incomplete'],
     ['store_failing', Number(node.replica.health.isStoreFailing)],
-    ['store_damaged_partitions', damaged.length],
-    ['partitions_damaged_without_copy', damaged.filter((partition) => withoutCopy.includes(partition)).length],
+    ['store_damaged_partitions', node.copies.damaged().length],
+    ['partitions_damaged_without_copy', node.copies.damagedOnlyCopies().length],
     ['search_over_limit', Number(search.indexes.statistics().overLimit.length > 0)],
   ];
 }
