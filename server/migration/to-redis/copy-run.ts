@@ -154,6 +154,8 @@ export class CopyRun {
     const id = await target.cartwheelId();
     if (nodes.some((node) => node.id === id)) throw new FatalCopyError('both addresses belong to the same cluster');
     const isFirst = !this.#hasBegun;
+    // Check before `--replace` empties the target.
+    if (isFirst) await refuseDamaged(source);
     if (isFirst) await this.#prepare(target);
     await target.confirm();
     const session = new CopySession(source, this.#copyTarget(target), this.state);
@@ -170,7 +172,7 @@ export class CopyRun {
     this.warnings = await reconcile(source, this.#timeouts);
     await session.finish();
     if (source.outage !== undefined) throw new FatalCopyError(source.outage);
-    if (await isOnlyCopyDamaged(await source.database(0))) throw new FatalCopyError(ONLY_COPY_DAMAGED);
+    await refuseDamaged(source);
   }
 
   #copyTarget(target: RedisTarget): CopyTarget {
@@ -217,4 +219,8 @@ export class CopyRun {
 function rotated<T>(items: readonly T[], by: number): readonly T[] {
   const at = by % items.length;
   return [...items.slice(at), ...items.slice(0, at)];
+}
+
+async function refuseDamaged(source: Source): Promise<void> {
+  if (await isOnlyCopyDamaged(await source.database(0))) throw new FatalCopyError(ONLY_COPY_DAMAGED);
 }
