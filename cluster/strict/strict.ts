@@ -77,9 +77,11 @@ export class Strict implements StrictKeys, BackgroundTask {
     this.#voting = new Voting(node, rows);
     serveRows(node, this.#voting);
     // The lost version may have been this node's part of a majority. With fewer than three replicas, all have it.
-    base.replica.damage.onReplace = (address) => {
+    base.replica.damage.beforeReplace = (address) => {
       const { n } = routes.placement(address.partition, base.keyspaces.ofRow(address).n);
-      if (n > 2 && this.covers(address)) dirIds.renew('the data folder has a damaged strict key');
+      if (n <= 2 || !this.covers(address)) return undefined;
+      dirIds.renew('the data folder has a damaged strict key');
+      return disk.sync();
     };
     const transitionParts: TransitionParts = {
       ...parts,

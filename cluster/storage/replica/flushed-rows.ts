@@ -1,15 +1,15 @@
 /** Removes data deleted by FLUSHDB or FLUSHALL that is still in memory or in the store. */
 
-import { GAP, type Store, type StoreRow } from '../../ports/store.js';
+import type { Store, StoreRow } from '../../ports/store.js';
 import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { Entry } from '../cache/entry.js';
 import type { ObjectCache } from '../cache/object-cache.js';
-import { DEAD, EXPIRING, livenessOf } from '../cache/record.js';
+import { DEAD, EXPIRING, livenessOf, recordError } from '../cache/record.js';
 import type { WriteWaiter } from '../cache/waiters.js';
 import type { KeyCounts, KeyTally } from '../counts/key-counts.js';
 import type { Watermarks } from '../counts/watermarks.js';
-import { STORAGE_KIND, storageBound, storedAddress, storedDb } from '../disk/layout.js';
+import { STORAGE_KIND, storageBound, storedAddress } from '../disk/layout.js';
 import { writeRows } from '../disk/store-calls.js';
 import { scanMerged } from './partition-scan.js';
 import type { StoreDamage } from './store-damage.js';
@@ -73,7 +73,7 @@ export class FlushedRows {
     const damaged: Buffer[] = [];
     const isDamaged = (row: StoreRow): boolean => {
       if (this.#damage.inspect(partition, row) === undefined) return false;
-      if (row.value !== GAP && recounts.has(storedDb(row.key))) damaged.push(row.key);
+      if (this.#damage.isFlushed(partition, row.key)) damaged.push(row.key);
       return true;
     };
     await scanMerged(this.#store, isDamaged, from, to, pending, async (rows) => {
@@ -97,13 +97,12 @@ export class FlushedRows {
     }
   }
 
-  /**
-   * A damaged row does not tell whether it was flushed. If it was written since, its value is lost here anyway. Without
-   * it, the partition can count as intact again.
-   */
+  /** Removes a flushed row unless it has been replaced, so that the partition can count as intact again. */
   async #removeDamaged(key: Buffer): Promise<void> {
-    const isDamaged = await new Promise((resolve) => this.#store.get(key, (error) => resolve(error?.isCorruption)));
-    if (isDamaged === true && this.#cache.find(storedAddress(key)) === undefined)
+    const isDamaged = await new Promise<boolean>((resolve) => {
+      this.#store.get(key, (error, value) => resolve(error?.isCorruption ?? Boolean(value && recordError(value))));
+    });
+    if (isDamaged && this.#cache.find(storedAddress(key)) === undefined)
       await writeRows(this.#store, [{ key, value: undefined }], false);
   }
 

@@ -1,6 +1,6 @@
 import type { Failure } from '../../failure.js';
 import type { LatencyRecorder } from '../../ports/latency.js';
-import type { Store, StoreError } from '../../ports/store.js';
+import type { Store } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
 import type { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../versioning/codec.js';
@@ -138,24 +138,30 @@ export class KeyLoader {
     this.loads++;
     const startedUs = this.#world.clock.monotonicUs();
     this.#store.get(dataKey(address), (error, value) => {
-      this.loadsInFlight--;
       this.#latency.record(this.#world.clock.monotonicUs() - startedUs);
-      this.#loaded(entry, error, value);
-      if (this.loadsInFlight > 0) return;
-      for (const idle of this.#whenIdle.splice(0)) idle();
+      const reason = error?.message ?? (value && recordError(value));
+      const isDamaged = reason !== undefined && error?.isCorruption !== false;
+      const replaces = isDamaged && this.#waiting.get(entry.id)?.some(({ kind }) => kind !== 'load');
+      const mayReplace = replaces ? this.#damage.beforeReplace(entry.address) : undefined;
+      if (mayReplace === undefined) this.#finish(entry, value, reason, isDamaged);
+      else void mayReplace.then((may) => this.#finish(entry, value, reason, may));
     });
   }
 
-  #loaded(entry: Entry, error: StoreError | undefined, value: Buffer | undefined): void {
+  /** `reason` is set if the read has failed. */
+  #finish(entry: Entry, value: Buffer | undefined, reason: string | undefined, isDamaged: boolean): void {
+    this.loadsInFlight--;
     // Empty the array: V8's old backing tables of the map still reference it, and would keep the waiters alive until a
     // full GC.
     const operations = this.#waiting.get(entry.id)?.splice(0) ?? [];
     this.#waiting.delete(entry.id);
-    const reason = error?.message ?? (value && recordError(value));
-    if (reason !== undefined) {
-      this.#loadFailed(entry, operations, reason, error?.isCorruption !== false);
-      return;
-    }
+    if (reason === undefined) this.#loaded(entry, operations, value);
+    else this.#loadFailed(entry, operations, reason, isDamaged);
+    if (this.loadsInFlight > 0) return;
+    for (const idle of this.#whenIdle.splice(0)) idle();
+  }
+
+  #loaded(entry: Entry, operations: readonly HeldOperation[], value: Buffer | undefined): void {
     entry.pinned = true;
     entry.loading = false;
     if (value !== undefined) {
@@ -176,7 +182,6 @@ export class KeyLoader {
     else this.#onReadFailure();
     if (isDamaged && operations.some(({ kind }) => kind !== 'load')) {
       this.#onDataLoss();
-      this.#damage.onReplace(entry.address);
       entry.pinned = true;
       entry.loading = false;
       failed = operations.filter((operation) => {

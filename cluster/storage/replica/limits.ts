@@ -32,6 +32,8 @@ export const FILTER_PAUSE_MS = 10;
 /** The interval between checks of whether damaged partitions are repaired. It doubles while any damage remains. */
 export const DAMAGE_CHECK_MIN_MS = 5_000;
 export const DAMAGE_CHECK_MAX_MS = 300_000;
+/** Maximum damaged rows per partition that are remembered, so that a flush can remove them. */
+export const DAMAGED_ROWS_MAX = 1_024;
 /** Maximum uncheckpointed entries that a scan copies from memory in one tick. */
 export const PENDING_PER_PART = 1_024;
 /** Minimum element rows per store read, since some may be tombstones. */

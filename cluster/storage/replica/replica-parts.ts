@@ -68,7 +68,7 @@ export function assembleReplica(
   const size = new DataSize(partitionCount);
   const space = new Space(cache, size, world.random);
   const savedCounts = new SavedCounts(world, store, counts, watermarks, partitionCount);
-  const damage = new StoreDamage(world, store);
+  const damage = new StoreDamage(world, store, watermarks);
   const filterRebuilder = new FilterRebuilder(world, store, cache, damage, partitionCount);
   const expiry = new ExpiryStats(
     world.clock,

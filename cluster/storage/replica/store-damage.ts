@@ -9,24 +9,31 @@ import type { World } from '../../ports/world.js';
 import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import { recordError } from '../cache/record.js';
-import { partitionRange, STORAGE_KIND } from '../disk/layout.js';
-import { DAMAGE_CHECK_MAX_MS, DAMAGE_CHECK_MIN_MS, SCAN_BYTES, SCAN_ROWS } from './limits.js';
+import type { Watermarks } from '../counts/watermarks.js';
+import { partitionRange, STORAGE_KIND, storedDb } from '../disk/layout.js';
+import { DAMAGE_CHECK_MAX_MS, DAMAGE_CHECK_MIN_MS, DAMAGED_ROWS_MAX, SCAN_BYTES, SCAN_ROWS } from './limits.js';
 
 export class StoreDamage {
-  /** Called before a write replaces a damaged row, whose version may have been newer. */
-  onReplace: (address: Address) => void = () => undefined;
+  /**
+   * Called before a write replaces a damaged row, whose version may have been newer. If it returns a promise, the write
+   * waits, and fails unless that resolves to true.
+   */
+  beforeReplace: (address: Address) => Promise<boolean> | undefined = () => undefined;
   /** Whether a scan has met a corrupt table block. */
   hasCorruptTable = false;
   readonly #world: Pick<World, 'timers' | 'log'>;
   readonly #store: Store;
-  readonly #partitions = new Set<Partition>();
+  readonly #watermarks: Watermarks;
+  /** By partition and storage key: the flush watermark at the time that the row was first found damaged. */
+  readonly #partitions = new Map<Partition, Map<string, number>>();
   #timer: Timer | undefined;
   #running: Promise<void> | undefined;
   #isStopped = false;
 
-  constructor(world: Pick<World, 'timers' | 'log'>, store: Store) {
+  constructor(world: Pick<World, 'timers' | 'log'>, store: Store, watermarks: Watermarks) {
     this.#world = world;
     this.#store = store;
+    this.#watermarks = watermarks;
   }
 
   has(partition: Partition): boolean {
@@ -36,7 +43,7 @@ export class StoreDamage {
   /** Marks the partition as damaged until a later check can read all of it. */
   add(partition: Partition, reason: string): void {
     if (this.has(partition)) return;
-    this.#partitions.add(partition);
+    this.#partitions.set(partition, new Map());
     this.#world.log.error({ partition, reason }, 'a stored partition is damaged');
     if (this.#timer === undefined) this.#checkAfter(DAMAGE_CHECK_MIN_MS);
   }
@@ -50,7 +57,16 @@ export class StoreDamage {
     const reason =
       value === GAP ? `a table block near the row ${name} is corrupt` : `the row ${name} is damaged: ${fault}`;
     this.add(partition, reason);
+    const rows = this.#partitions.get(partition);
+    if (value !== GAP && rows?.has(name) === false && rows.size < DAMAGED_ROWS_MAX)
+      rows.set(name, this.#watermarks.of(storedDb(key)));
     return reason;
+  }
+
+  /** A damaged row does not tell when it was written. It is certainly flushed only if it was found before the flush. */
+  isFlushed(partition: Partition, key: Buffer): boolean {
+    const foundAt = this.#partitions.get(partition)?.get(key.toString('hex'));
+    return foundAt !== undefined && foundAt < this.#watermarks.of(storedDb(key));
   }
 
   /** Resolves once any running check has released its store snapshot. */
@@ -71,7 +87,7 @@ export class StoreDamage {
   }
 
   async #checkAll(): Promise<void> {
-    for (const partition of [...this.#partitions]) {
+    for (const partition of [...this.#partitions.keys()]) {
       if (!(await this.#isIntact(partition))) continue;
       this.#partitions.delete(partition);
       this.#world.log.info({ partition }, 'a damaged partition is repaired');
