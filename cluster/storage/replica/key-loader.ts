@@ -178,7 +178,7 @@ export class KeyLoader {
    */
   #loadFailed(entry: Entry, operations: readonly HeldOperation[], reason: string, isDamaged: boolean): void {
     let failed = operations;
-    if (isDamaged) this.#damage.add(entry.partition, reason);
+    if (isDamaged) this.#damage.add(entry.partition, reason, dataKey(entry.address));
     else this.#onReadFailure();
     if (isDamaged && operations.some(({ kind }) => kind !== 'load')) {
       this.#onDataLoss();

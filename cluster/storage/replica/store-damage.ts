@@ -40,10 +40,14 @@ export class StoreDamage {
     return this.#partitions.has(partition);
   }
 
-  /** Marks the partition as damaged until a later check can read all of it. */
-  add(partition: Partition, reason: string): void {
-    if (this.has(partition)) return;
-    this.#partitions.set(partition, new Map());
+  /** Marks the partition as damaged until a later check can read all of it. `key` is the damaged row's, if known. */
+  add(partition: Partition, reason: string, key: Buffer | undefined): void {
+    const known = this.#partitions.get(partition);
+    const rows = known ?? new Map<string, number>();
+    if (key !== undefined && rows.size < DAMAGED_ROWS_MAX && !rows.has(key.toString('hex')))
+      rows.set(key.toString('hex'), this.#watermarks.of(storedDb(key)));
+    if (known !== undefined) return;
+    this.#partitions.set(partition, rows);
     this.#world.log.error({ partition, reason }, 'a stored partition is damaged');
     if (this.#timer === undefined) this.#checkAfter(DAMAGE_CHECK_MIN_MS);
   }
@@ -56,14 +60,11 @@ export class StoreDamage {
     const name = key.toString('hex');
     const reason =
       value === GAP ? `a table block near the row ${name} is corrupt` : `the row ${name} is damaged: ${fault}`;
-    this.add(partition, reason);
-    const rows = this.#partitions.get(partition);
-    if (value !== GAP && rows?.has(name) === false && rows.size < DAMAGED_ROWS_MAX)
-      rows.set(name, this.#watermarks.of(storedDb(key)));
+    this.add(partition, reason, value === GAP ? undefined : key);
     return reason;
   }
 
-  /** A damaged row does not tell when it was written. It is certainly flushed only if it was found before the flush. */
+  /** A damaged row does not tell when it was written. It counts as flushed only if it was found before the flush. */
   isFlushed(partition: Partition, key: Buffer): boolean {
     const foundAt = this.#partitions.get(partition)?.get(key.toString('hex'));
     return foundAt !== undefined && foundAt < this.#watermarks.of(storedDb(key));

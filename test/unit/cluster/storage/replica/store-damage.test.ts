@@ -5,12 +5,12 @@ import { write } from '../disk/store-contract.js';
 import { foreignObject, OpenedReplica, partitionOfKey } from './opened-replica.js';
 
 const PARTITION = partitionOfKey('k');
+const ROW = { key: storageKey(STORAGE_KIND.data, PARTITION, 0, 'k'), value: Buffer.from('not a record') };
 
 /** Starts a replica whose row of `k` is damaged. Database 0 was last flushed up to `flushedUpTo`. */
 async function openDamaged(world: ManualWorld, flushedUpTo = 0): Promise<OpenedReplica> {
   const first = await OpenedReplica.openWarm(world);
-  const row = { key: storageKey(STORAGE_KIND.data, PARTITION, 0, 'k'), value: Buffer.from('not a record') };
-  await world.timers.until(write(first.store, [row]));
+  await world.timers.until(write(first.store, [ROW]));
   const opened = await OpenedReplica.open(world, { disk: await first.stop(), starts: false });
   if (flushedUpTo > 0) opened.replica.flushUpTo(0, flushedUpTo);
   opened.replica.lifecycle.start();
@@ -26,6 +26,16 @@ test('a sweep removes a damaged row only if it was found before the flush', asyn
   await t.throwsAsync(opened.get('k'), { message: 'StoreFailed' });
   opened.replica.flushUpTo(0, 6);
   await sweep();
+  t.is(await opened.get('k'), null);
+});
+
+test('a sweep removes a damaged row that only a read has found', async (t) => {
+  const world = new ManualWorld();
+  const opened = await OpenedReplica.open(world, { starts: false });
+  await world.timers.until(write(opened.store, [ROW]));
+  await t.throwsAsync(opened.get('k'), { message: 'StoreFailed' });
+  opened.replica.flushUpTo(0, 6);
+  await world.timers.until(opened.replica.flushedRows().scan(PARTITION, [0], async () => true));
   t.is(await opened.get('k'), null);
 });
 
