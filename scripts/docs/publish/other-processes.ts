@@ -25,6 +25,10 @@ export function othersUs(
   own.add(self);
   for (const { pid, parent } of [...before, ...after])
     if (lineOf(parent).some((ancestor) => own.has(ancestor))) own.add(pid);
+  // Our ancestors reap our orphans, so those that ended before we saw them may be ours, as may the time of reaped ones.
+  const ancestors = lineOf(self);
+  for (const { pid, parent, isZombie } of after)
+    if (isZombie && ancestors.includes(parent) && !before.some((each) => each.pid === pid)) own.add(pid);
   const hasKernelThreads = parents.get(KERNEL_THREADS_PID) === 0;
   const [earlier, later] = [before, after].map((all) => {
     const others = all.filter(
@@ -32,8 +36,6 @@ export function othersUs(
     );
     return new Map(others.map((each) => [each.pid, each]));
   });
-  // Our ancestors reap our orphans, so the time of their exited children may be ours.
-  const ancestors = lineOf(self);
   let [runningUs, exitedUs] = [0, 0];
   for (const [pid, { ownUs, exitedChildrenUs }] of later) {
     runningUs += ownUs - (earlier.get(pid)?.ownUs ?? 0);

@@ -54,6 +54,8 @@ export interface ProcessTimes {
   readonly parent: number;
   readonly ownUs: number;
   readonly exitedChildrenUs: number;
+  /** Whether the process has ended, but has not been reaped. */
+  readonly isZombie?: boolean;
 }
 
 /** Returns the CPU times of all processes so far. Needs /proc. */
@@ -63,7 +65,8 @@ export function allProcessTimes(): ProcessTimes[] {
     try {
       const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
       const [ownUs = 0, exitedUs = 0] = [parseStat(stat), parseStat(stat, CHILDREN_OFFSET)];
-      return { pid, parent: Number(fieldsOf(stat)[PARENT_FIELD]), ownUs, exitedChildrenUs: exitedUs };
+      const { [PARENT_FIELD - 1]: state, [PARENT_FIELD]: parent } = fieldsOf(stat);
+      return { pid, parent: Number(parent), ownUs, exitedChildrenUs: exitedUs, isZombie: state === 'Z' };
     } catch {
       // The process has exited since the listing.
       return [];

@@ -20,6 +20,12 @@ test("the benchmark's own processes, their orphans and kernel threads do not mak
   t.is(othersUs(orphaned, reaped, SELF, own), 0);
 });
 
+test('an orphan that starts and ends between two listings is not counted before it is reaped', (t) => {
+  const before = listing([1, 0, 0], [SELF, 1, 0]);
+  const zombie = { ...listing([12, 1, 90])[0], isZombie: true };
+  t.is(othersUs(before, [...before, zombie], SELF, new Set()), 0);
+});
+
 test('other processes count once, even if they start or end between two listings', (t) => {
   const before = listing([1, 0, 0], [SELF, 1, 0], [20, 1, 0], [21, 20, 100]);
   const after = listing([1, 0, 0], [SELF, 1, 0], [20, 1, 1, 130], [22, 1, 5]);
