@@ -25,7 +25,7 @@ export function othersUs(
   own.add(self);
   for (const { pid, parent } of [...before, ...after])
     if (lineOf(parent).some((ancestor) => own.has(ancestor))) own.add(pid);
-  // Our ancestors reap our orphans, so those that ended before we saw them may be ours, as may the time of reaped ones.
+  // Our ancestors reap our orphans. Their new zombies, and the time of their exited children, may therefore be ours.
   const ancestors = lineOf(self);
   for (const { pid, parent, isZombie } of after)
     if (isZombie && ancestors.includes(parent) && !before.some((each) => each.pid === pid)) own.add(pid);
