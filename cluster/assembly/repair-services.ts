@@ -115,11 +115,18 @@ export class RepairServices {
     this.#register(base, routes.partitionCount);
   }
 
-  #register({ identity, keyspaces, options, queries, replica, tasks, world }: NodeBase, partitionCount: number): void {
+  #register(base: NodeBase, partitionCount: number): void {
+    const { identity, keyspaces, membership, options, queries, replica, tasks, world } = base;
+    const isDamagedOnlyCopy = (partition: Partition, n = Math.max(...keyspaces.ns)): boolean =>
+      replica.damage.has(partition) &&
+      membership.nodes().every(({ id }) => id === membership.self.id || !membership.holds(id, partition, n));
     queries.on(QUERY_KIND.reap, this.localReaping.answer);
     queries.on(QUERY_KIND.inventory, this.outage.answer);
     queries.on(QUERY_KIND.nodeState, serveNodeState(partitionCount, this.validator.stateOf));
-    queries.on(QUERY_KIND.pull, servePull(replica, keyspaces, partitionCount, this.rebalancer?.pageSent));
+    queries.on(
+      QUERY_KIND.pull,
+      servePull(replica, keyspaces, partitionCount, this.rebalancer?.pageSent, isDamagedOnlyCopy),
+    );
     tasks.add('orphanSweep', this.orphanSweep);
     tasks.add('reaper', this.reaper);
     tasks.add('validator', this.validator);

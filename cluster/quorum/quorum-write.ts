@@ -156,12 +156,13 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   }
 
   /**
-   * A put without a context replaces a damaged row that has no other replica. Otherwise the key could never be written
+   * A put without a context replaces a damaged row that no other node holds. Otherwise the key could never be written
    * again.
    */
   #replacesDamage(failure: Failure): boolean {
     const isDamage = failure.code === 'StoreFailed' && failure.isCorruption === true;
-    const replaces = isDamage && this.rows[0].context === undefined && this.placement.targets.length === 1;
+    const { n, retiring, isPrimary } = this.placement;
+    const replaces = isDamage && this.rows[0].context === undefined && isPrimary && n + retiring === 1;
     // The lost row may have had dots of this actor.
     if (replaces) this.node.identity.requireNewEpoch();
     return replaces;

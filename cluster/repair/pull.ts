@@ -66,12 +66,16 @@ const REQUEST = fieldsOf<PullRequest>({ partition: PARTITION, after: SCAN_CURSOR
 const ROW = fieldsOf({ db: U8, key: TEXT, object: OBJECT });
 const ROWS = restOf(ROW);
 
-/** Serves `QUERY_KIND.pull` if the replica serves the partition. Calls `onSent` for every page. */
+/**
+ * Serves `QUERY_KIND.pull` if the replica serves the partition. Calls `onSent` for every page. While `mayLoseRows` holds,
+ * the peer gets all readable rows but no last page, so that it does not count its copy as complete.
+ */
 export function servePull(
   replica: Replica,
   keyspaces: Keyspaces,
   partitionCount: number,
   onSent?: (to: NodeId, page: SentPage) => void,
+  mayLoseRows: (partition: Partition, n: number | undefined) => boolean = () => false,
 ): QueryResponder {
   return (from, body, answer) => {
     const request = tryDecode(() => decode(REQUEST, body));
@@ -79,10 +83,14 @@ export function servePull(
       answer(Buffer.alloc(0));
       return;
     }
+    const { partition, n } = request;
     readPage(replica, keyspaces, request).then(
-      ({ page, rows, isLast }) => {
-        onSent?.(from, { partition: request.partition, n: request.n, rows, bytes: page.length, isLast });
-        answer(page);
+      ({ encoded, rows, last, isFull }) => {
+        const isLast = !isFull && !mayLoseRows(partition, n);
+        if (!isLast && last === undefined) return answer(Buffer.alloc(0));
+        const page = Buffer.concat([headerOf(isLast ? undefined : last, n), encoded]);
+        onSent?.(from, { partition, n, rows, bytes: page.length, isLast });
+        return answer(page);
       },
       (error: unknown) => {
         if (!(error instanceof StoreError)) throw error;
@@ -129,16 +137,18 @@ export function refillUnits(rows: readonly PulledRow[]): number {
   return Math.min(rows.length, Math.ceil(Math.max(rows.length / BULK_ROWS_PER_UNIT, bytes / REFILL_BYTES_PER_UNIT)));
 }
 
+/** `last` is the last row that was scanned, whether or not it was requested. */
 async function readPage(
   replica: Replica,
   keyspaces: Keyspaces,
   { partition, after, n }: PullRequest,
-): Promise<{ page: Buffer; rows: number; isLast: boolean }> {
+): Promise<{ encoded: Buffer; rows: number; last: KeyCursor | undefined; isFull: boolean }> {
   const writer = new FieldWriter();
   let rows = 0;
   let bytes = 0;
   let scannedCount = 0;
-  let end: KeyCursor | undefined;
+  let last: KeyCursor | undefined;
+  let isFull = false;
   await replica.scans.scanPartition(
     partition,
     (scanned) => {
@@ -150,15 +160,15 @@ async function readPage(
           bytes += key.length + objectLength(record);
         }
         scannedCount++;
-        if (rows < PULL_ROWS_MAX && bytes < PULL_BYTES_MAX && scannedCount < PULL_SCANNED_MAX) continue;
-        end = address;
-        return false;
+        last = address;
+        isFull = rows >= PULL_ROWS_MAX || bytes >= PULL_BYTES_MAX || scannedCount >= PULL_SCANNED_MAX;
+        if (isFull) return false;
       }
       return true;
     },
     after,
   );
-  return { page: Buffer.concat([headerOf(end, n), writer.finish()]), rows, isLast: end === undefined };
+  return { encoded: writer.finish(), rows, last, isFull };
 }
 
 /**
