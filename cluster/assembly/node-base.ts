@@ -74,6 +74,7 @@ export function assembleBase(startup: StartupState, options: NodeOptions): NodeB
     flushPeriodMs: options.flushPeriodMs,
     secret,
     expiryClock: world.clock.confirmed,
+    highestCounter: () => hybridClock.highWatermark,
     isGated: (partition: Partition) => heldBack?.isHeld(partition) === true,
   };
   const replica = new Replica(world, heldBack ?? store, identity, replicaOptions, recovered, forest);

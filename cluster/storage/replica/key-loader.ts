@@ -143,20 +143,26 @@ export class KeyLoader {
       const isDamaged = reason !== undefined && error?.isCorruption !== false;
       const replaces = isDamaged && this.#waiting.get(entry.id)?.some(({ kind }) => kind !== 'load');
       const mayReplace = replaces ? this.#damage.beforeReplace(entry.address) : undefined;
-      if (mayReplace === undefined) this.#finish(entry, value, reason, isDamaged);
-      else void mayReplace.then((may) => this.#finish(entry, value, reason, may));
+      if (mayReplace === undefined) this.#finish(entry, value, reason, isDamaged, replaces === true);
+      else void mayReplace.then((may) => this.#finish(entry, value, reason, isDamaged, may));
     });
   }
 
   /** `reason` is set if the read has failed. */
-  #finish(entry: Entry, value: Buffer | undefined, reason: string | undefined, isDamaged: boolean): void {
+  #finish(
+    entry: Entry,
+    value: Buffer | undefined,
+    reason: string | undefined,
+    isDamaged: boolean,
+    replaces: boolean,
+  ): void {
     this.loadsInFlight--;
     // Empty the array: V8's old backing tables of the map still reference it, and would keep the waiters alive until a
     // full GC.
     const operations = this.#waiting.get(entry.id)?.splice(0) ?? [];
     this.#waiting.delete(entry.id);
     if (reason === undefined) this.#loaded(entry, operations, value);
-    else this.#loadFailed(entry, operations, reason, isDamaged);
+    else this.#loadFailed(entry, operations, reason, isDamaged, replaces);
     if (this.loadsInFlight > 0) return;
     for (const idle of this.#whenIdle.splice(0)) idle();
   }
@@ -173,14 +179,20 @@ export class KeyLoader {
   }
 
   /**
-   * Handles a failed read. A waiting write replaces a corrupt row. Reads before that write fail, so that the key does
+   * Handles a failed read. If `replaces` is set, a waiting write replaces the corrupt row. Reads before that write fail, so that the key does
    * not appear absent.
    */
-  #loadFailed(entry: Entry, operations: readonly HeldOperation[], reason: string, isDamaged: boolean): void {
+  #loadFailed(
+    entry: Entry,
+    operations: readonly HeldOperation[],
+    reason: string,
+    isDamaged: boolean,
+    replaces: boolean,
+  ): void {
     let failed = operations;
     if (isDamaged) this.#damage.add(entry.partition, reason, dataKey(entry.address));
     else this.#onReadFailure();
-    if (isDamaged && operations.some(({ kind }) => kind !== 'load')) {
+    if (replaces) {
       this.#onDataLoss();
       entry.pinned = true;
       entry.loading = false;

@@ -43,6 +43,8 @@ export interface ReplicaOptions {
   readonly secret: string;
   /** Clock that decides when expired values are permanently dropped. Defaults to `world.clock`. */
   readonly expiryClock?: Clock;
+  /** An upper bound of the write counters that are stored. Without it, flushes do not remove damaged rows. */
+  readonly highestCounter?: () => number;
   /** Whether store reads of the partition are blocked (see `GatedStore`). Defaults to never. */
   readonly isGated?: (partition: Partition) => boolean;
 }
@@ -58,7 +60,7 @@ export function assembleReplica(
   observer: RecordObserver,
 ) {
   const { partitionCount, memoryBytesMax, secret, expiryClock = world.clock } = options;
-  const { isGated = () => false } = options;
+  const { isGated = () => false, highestCounter = () => Number.POSITIVE_INFINITY } = options;
   const store = new BulkWriteStore(world, disk);
   const cache = new ObjectCache(partitionCount, memoryBytesMax, secret);
   const prefetcher = new KeyPrefetcher(cache.table, cache.index, cache.next, observer);
@@ -68,7 +70,7 @@ export function assembleReplica(
   const size = new DataSize(partitionCount);
   const space = new Space(cache, size, world.random);
   const savedCounts = new SavedCounts(world, store, counts, watermarks, partitionCount);
-  const damage = new StoreDamage(world, store, watermarks);
+  const damage = new StoreDamage(world, store, watermarks, highestCounter);
   const filterRebuilder = new FilterRebuilder(world, store, cache, damage, partitionCount);
   const expiry = new ExpiryStats(
     world.clock,

@@ -24,13 +24,20 @@ export class StoreDamage {
   readonly #world: Pick<World, 'timers' | 'log'>;
   readonly #store: Store;
   readonly #watermarks: Watermarks;
-  /** By partition and storage key: the flush watermark at the time that the row was first found damaged. */
+  readonly #highestCounter: () => number;
+  /** By partition and storage key: the highest counter at the time that the row was first found damaged. */
   readonly #partitions = new Map<Partition, Map<string, number>>();
   #timer: Timer | undefined;
   #running: Promise<void> | undefined;
   #isStopped = false;
 
-  constructor(world: Pick<World, 'timers' | 'log'>, store: Store, watermarks: Watermarks) {
+  constructor(
+    world: Pick<World, 'timers' | 'log'>,
+    store: Store,
+    watermarks: Watermarks,
+    highestCounter: () => number,
+  ) {
+    this.#highestCounter = highestCounter;
     this.#world = world;
     this.#store = store;
     this.#watermarks = watermarks;
@@ -45,7 +52,7 @@ export class StoreDamage {
     const known = this.#partitions.get(partition);
     const rows = known ?? new Map<string, number>();
     if (key !== undefined && rows.size < DAMAGED_ROWS_MAX && !rows.has(key.toString('hex')))
-      rows.set(key.toString('hex'), this.#watermarks.of(storedDb(key)));
+      rows.set(key.toString('hex'), this.#highestCounter());
     if (known !== undefined) return;
     this.#partitions.set(partition, rows);
     this.#world.log.error({ partition, reason }, 'a stored partition is damaged');

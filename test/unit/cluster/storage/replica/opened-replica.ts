@@ -82,6 +82,7 @@ export interface OpenOptions {
   readonly memoryBytesMax?: number;
   readonly flushPeriodMs?: number;
   readonly observer?: RecordObserver;
+  readonly highestCounter?: () => number;
   /** If false, the test must call `replica.lifecycle.start` itself. */
   readonly starts?: boolean;
   /** A node that was down for longer quarantines its data. Default: no limit. */
@@ -108,7 +109,7 @@ export class OpenedReplica {
 
   static async open(world: ManualWorld, options: OpenOptions = {}): Promise<OpenedReplica> {
     const { latencyMs = () => 1, memoryBytesMax = 1_000_000, disk, observer, downtimeMaxMs } = options;
-    const { flushPeriodMs = 100 } = options;
+    const { flushPeriodMs = 100, highestCounter = () => 0 } = options;
     const store = new MemoryStore(world.timers, disk === undefined ? { latencyMs } : { latencyMs, disk });
     const identity = await world.timers.until(Identity.open(store, world, PARTITIONS, downtimeMaxMs));
     const bounds = {
@@ -118,7 +119,14 @@ export class OpenedReplica {
     const recovered = await world.timers.until(recoverJournal(store, world.log, bounds));
     const gated = new GatedStore(store);
     const isGated = (partition: Partition): boolean => gated.isHeld(partition);
-    const replicaOptions = { partitionCount: PARTITIONS, memoryBytesMax, flushPeriodMs, secret: '', isGated };
+    const replicaOptions = {
+      partitionCount: PARTITIONS,
+      memoryBytesMax,
+      flushPeriodMs,
+      secret: '',
+      isGated,
+      highestCounter,
+    };
     const replica = new Replica(world, gated, identity, replicaOptions, recovered, observer);
     await world.timers.until(replica.lifecycle.restoreCounts());
     if (options.starts !== false) replica.lifecycle.start();

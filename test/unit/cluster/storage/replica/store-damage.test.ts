@@ -7,11 +7,11 @@ import { foreignObject, OpenedReplica, partitionOfKey } from './opened-replica.j
 const PARTITION = partitionOfKey('k');
 const ROW = { key: storageKey(STORAGE_KIND.data, PARTITION, 0, 'k'), value: Buffer.from('not a record') };
 
-/** Starts a replica whose row of `k` is damaged. Database 0 was last flushed up to `flushedUpTo`. */
+/** Starts a replica whose row of `k` is damaged, when the highest counter is 5. Database 0 was last flushed up to `flushedUpTo`. */
 async function openDamaged(world: ManualWorld, flushedUpTo = 0): Promise<OpenedReplica> {
   const first = await OpenedReplica.openWarm(world);
   await world.timers.until(write(first.store, [ROW]));
-  const opened = await OpenedReplica.open(world, { disk: await first.stop(), starts: false });
+  const opened = await OpenedReplica.open(world, { disk: await first.stop(), starts: false, highestCounter: () => 5 });
   if (flushedUpTo > 0) opened.replica.flushUpTo(0, flushedUpTo);
   opened.replica.lifecycle.start();
   await world.timers.until(opened.replica.whenWarm());
@@ -27,6 +27,24 @@ test('a sweep removes a damaged row only if it was found before the flush', asyn
   opened.replica.flushUpTo(0, 6);
   await sweep();
   t.is(await opened.get('k'), null);
+});
+
+test('a sweep keeps a damaged row that may be newer than a flush which arrives late', async (t) => {
+  const world = new ManualWorld();
+  const opened = await openDamaged(world);
+  opened.replica.flushUpTo(0, 3);
+  await world.timers.until(opened.replica.flushedRows().scan(PARTITION, [0], async () => true));
+  await t.throwsAsync(opened.get('k'), { message: 'StoreFailed' });
+});
+
+test('a write that may not replace a damaged row marks its partition', async (t) => {
+  const world = new ManualWorld();
+  const opened = await OpenedReplica.open(world, { starts: false });
+  await world.timers.until(write(opened.store, [ROW]));
+  opened.replica.damage.beforeReplace = async () => false;
+  opened.merge('k', foreignObject('ff00000000000001', 1, 'v'));
+  await world.timers.advance(100);
+  t.true(opened.replica.damage.has(PARTITION));
 });
 
 test('a sweep removes a damaged row that only a read has found', async (t) => {
