@@ -151,6 +151,35 @@ test.serial('with N = 1, a damaged key fails through every node, and its node ca
   const infos = await Promise.all(cluster.ports.map((port) => sendCommand(port, 'INFO', 'health')));
   const damaged = infos.findIndex((info) => String(info).includes('partitions_damaged_without_copy:1'));
   await t.throwsAsync(sendCommand(cluster.ports[damaged], 'DYNAMO', 'LEAVE'), { message: /only copy/ });
+  const target = await start(t, 1);
+  await sendCommand(target.ports[0], 'SET', 'kept', 'value');
+  const url = `redis://127.0.0.1:${target.ports[0]}`;
+  for (const node of cluster.nodes) {
+    const follow = await runTool(node, 'follow', '--to', url, '--replace');
+    t.is(follow.code, 1);
+    t.regex(follow.errorOutput, /only copy of some partitions is damaged/);
+  }
+  t.is(await sendCommand(target.ports[0], 'GET', 'kept'), 'value');
+  t.is(await sendCommand(cluster.ports[damaged], 'SET', 'key', 'new'), 'OK');
+  for (const port of cluster.ports) t.is(await sendCommand(port, 'GET', 'key'), 'new');
+});
+
+test.serial('a join does not take over a damaged only copy until it is repaired', async (t) => {
+  const cluster = await start(t, 1, '--transfer-settle-ms', '1000');
+  await sendCommand(cluster.ports[0], 'MSET', ...pairs, 'key', LONG_VALUE);
+  await untilHealth(await restart(cluster, 0, LONG_VALUE), 'store_damaged_partitions:1');
+  const joined = await cluster.join();
+  const untilReceived = (count: number) =>
+    waitUntil(`${count} partitions are received`, CATCH_UP_MS, async () => {
+      const info = String(await sendCommand(joined.port, 'INFO', 'everything'));
+      const isWaiting = count === 4 || /transfer_pulls_broken_off:[1-9]/.test(info);
+      return (isWaiting && info.includes(`transfer_partitions_received:${count}`)) || info;
+    });
+  await untilReceived(3);
+  await t.throwsAsync(sendCommand(joined.port, 'GET', 'key'));
+  await sendCommand(cluster.ports[0], 'SET', 'key', 'new');
+  await untilReceived(4);
+  t.deepEqual(await sendCommand(joined.port, 'MGET', 'key', ...names), ['new', ...values]);
 });
 
 test.serial('a voter whose strict key is damaged forms no majority with one that missed the write', async (t) => {

@@ -46,7 +46,11 @@ async function readEpochOf(node: CommandClient): Promise<string | undefined> {
 
 /** Only the connected node scans a damaged partition. Other nodes refuse to. */
 export async function isOnlyCopyDamaged(node: CommandClient): Promise<boolean> {
-  return /^partitions_damaged_without_copy:[1-9]/m.test(String(await node.call('INFO', 'health')));
+  return reportsDamagedOnlyCopy(String(await node.call('INFO', 'health')));
+}
+
+export function reportsDamagedOnlyCopy(health: string): boolean {
+  return /^partitions_damaged_without_copy:[1-9]/m.test(health);
 }
 
 /** Whether the cluster replicates from Redis, and has no complete copy. The offset is 0 until it has one. */

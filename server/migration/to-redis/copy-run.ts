@@ -6,10 +6,10 @@
 import { setTimeout } from 'node:timers/promises';
 import { type NodeAddress, RemoteServerError } from '../../client/connection-options.js';
 import { durationText } from '../../monitoring/status/format.js';
-import { isOnlyCopyDamaged, ONLY_COPY_DAMAGED } from '../import-export/export-watch.js';
 import { namedFirst } from './cluster-nodes.js';
 import { CopySession, type CopyTarget } from './copy-session.js';
 import { CopyState, keyOf } from './copy-state.js';
+import { refuseDamaged } from './damage-check.js';
 import { Aborted, FatalCopyError, firstToOpen, reasonOf } from './errors.js';
 import { FINAL_PASSES_MAX, RECONNECT_PAUSE_MS, TIMEOUTS, type Timeouts } from './limits.js';
 import { reconcile } from './reconcile.js';
@@ -155,7 +155,7 @@ export class CopyRun {
     if (nodes.some((node) => node.id === id)) throw new FatalCopyError('both addresses belong to the same cluster');
     const isFirst = !this.#hasBegun;
     // Check before `--replace` empties the target.
-    if (isFirst) await refuseDamaged(source);
+    if (isFirst) await refuseDamaged(source, this.#timeouts);
     if (isFirst) await this.#prepare(target);
     await target.confirm();
     const session = new CopySession(source, this.#copyTarget(target), this.state);
@@ -172,7 +172,7 @@ export class CopyRun {
     this.warnings = await reconcile(source, this.#timeouts);
     await session.finish();
     if (source.outage !== undefined) throw new FatalCopyError(source.outage);
-    await refuseDamaged(source);
+    this.warnings = [...this.warnings, ...(await refuseDamaged(source, this.#timeouts))];
   }
 
   #copyTarget(target: RedisTarget): CopyTarget {
@@ -219,8 +219,4 @@ export class CopyRun {
 function rotated<T>(items: readonly T[], by: number): readonly T[] {
   const at = by % items.length;
   return [...items.slice(at), ...items.slice(0, at)];
-}
-
-async function refuseDamaged(source: Source): Promise<void> {
-  if (await isOnlyCopyDamaged(await source.database(0))) throw new FatalCopyError(ONLY_COPY_DAMAGED);
 }
