@@ -23,7 +23,8 @@ export async function startConsoleCluster(
   const consolePorts = await freePorts(nodeCount);
   const argsOf = (index: number): string[] => ['--console-port', String(consolePorts[index])];
   const cluster = await TestCluster.start({ nodeCount, args, argsOf });
-  const client = new Redis({ port: cluster.node(0).port }).on('error', () => undefined);
+  // Otherwise ioredis sends a subcommand that Redis also rejects, which would count as a client error.
+  const client = new Redis({ port: cluster.node(0).port, maintNotifications: 'disabled' }).on('error', () => undefined);
   t.teardown(async () => {
     client.disconnect();
     await cluster.close();
