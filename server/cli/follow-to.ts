@@ -26,6 +26,7 @@ export async function runFollowTo(argv: readonly string[]): Promise<number> {
     return options === '' ? 0 : 1;
   }
   const replication = new CopyRun(options.from, options.to, options.mode);
+  replication.onWarning = printWarning;
   const line = new StateLine(process.stderr, replication);
   const onSignal = (): void => (replication.isStopped ? replication.abort() : replication.stop());
   try {
@@ -41,6 +42,10 @@ export async function runFollowTo(argv: readonly string[]): Promise<number> {
   }
 }
 
+function printWarning(warning: string): void {
+  printError(NAME, `warning: ${warning}`);
+}
+
 function listDifferences(registry: CopyState): void {
   let listed = 0;
   for (const difference of registry.differences()) {
@@ -54,7 +59,7 @@ function listDifferences(registry: CopyState): void {
 
 function reportResult({ state, warnings }: CopyRun): number {
   const { copied, differenceCount, withSiblings, keptKeys } = state;
-  for (const warning of warnings) printError(NAME, `warning: ${warning}`);
+  for (const warning of warnings) printWarning(warning);
   const verdict =
     differenceCount === 0
       ? 'the target has all that was written'

@@ -30,6 +30,8 @@ export class CopyRun {
   lastError = '';
   /** Warnings about final checks that could not be completed. */
   warnings: readonly string[] = [];
+  /** Called for each check that could not be made before the copy begins. */
+  onWarning: (warning: string) => void = () => undefined;
   /** Undefined while not connected. */
   session: CopySession | undefined;
   isStopped = false;
@@ -155,7 +157,7 @@ export class CopyRun {
     if (nodes.some((node) => node.id === id)) throw new FatalCopyError('both addresses belong to the same cluster');
     const isFirst = !this.#hasBegun;
     // Check before `--replace` empties the target.
-    if (isFirst) await refuseDamaged(source, this.#timeouts);
+    if (isFirst) for (const warning of await refuseDamaged(source, this.#timeouts)) this.onWarning(warning);
     if (isFirst) await this.#prepare(target);
     await target.confirm();
     const session = new CopySession(source, this.#copyTarget(target), this.state);
