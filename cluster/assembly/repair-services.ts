@@ -2,6 +2,7 @@
 
 import { isElastic } from '../membership/membership.js';
 import { OrphanSweep } from '../repair/handoff/orphan-sweep.js';
+import { mayLoseRows } from '../repair/only-copy.js';
 import { servePull } from '../repair/pull.js';
 import { Rebalancer } from '../repair/rebalance/rebalancer.js';
 import type { ReplicationGroup } from '../repair/rebalance/roles.js';
@@ -116,16 +117,13 @@ export class RepairServices {
   }
 
   #register(base: NodeBase, partitionCount: number): void {
-    const { identity, keyspaces, membership, options, queries, replica, tasks, world } = base;
-    const isDamagedOnlyCopy = (partition: Partition, n = Math.max(...keyspaces.ns)): boolean =>
-      replica.damage.has(partition) &&
-      membership.nodes().every(({ id }) => id === membership.self.id || !membership.holds(id, partition, n));
+    const { identity, keyspaces, options, queries, replica, tasks, world } = base;
     queries.on(QUERY_KIND.reap, this.localReaping.answer);
     queries.on(QUERY_KIND.inventory, this.outage.answer);
     queries.on(QUERY_KIND.nodeState, serveNodeState(partitionCount, this.validator.stateOf));
     queries.on(
       QUERY_KIND.pull,
-      servePull(replica, keyspaces, partitionCount, this.rebalancer?.pageSent, isDamagedOnlyCopy),
+      servePull(replica, keyspaces, partitionCount, this.rebalancer?.pageSent, (...copy) => mayLoseRows(base, ...copy)),
     );
     tasks.add('orphanSweep', this.orphanSweep);
     tasks.add('reaper', this.reaper);

@@ -75,7 +75,7 @@ export function servePull(
   keyspaces: Keyspaces,
   partitionCount: number,
   onSent?: (to: NodeId, page: SentPage) => void,
-  mayLoseRows: (partition: Partition, n: number | undefined) => boolean = () => false,
+  mayLoseRows?: (to: NodeId, partition: Partition, n: number | undefined) => Promise<boolean>,
 ): QueryResponder {
   return (from, body, answer) => {
     const request = tryDecode(() => decode(REQUEST, body));
@@ -85,8 +85,8 @@ export function servePull(
     }
     const { partition, n } = request;
     readPage(replica, keyspaces, request).then(
-      ({ encoded, rows, last, isFull }) => {
-        const isLast = !isFull && !mayLoseRows(partition, n);
+      async ({ encoded, rows, last, isFull }) => {
+        const isLast = !isFull && (await mayLoseRows?.(from, partition, n)) !== true;
         if (!isLast && last === undefined) return answer(Buffer.alloc(0));
         const page = Buffer.concat([headerOf(isLast ? undefined : last, n), encoded]);
         onSent?.(from, { partition, n, rows, bytes: page.length, isLast });

@@ -62,7 +62,10 @@ export class Copies {
   /** The partitions of this node whose stored rows are damaged. */
   damaged(): Partition[] {
     const { keyspaces, replica, routes } = this.deps;
-    return routes.own(Math.max(...keyspaces.ns)).filter((partition) => replica.damage.has(partition));
+    // While partitions move, this node may hold one for a lower N only.
+    return [
+      ...new Set(keyspaces.ns.flatMap((n) => routes.own(n).filter((partition) => replica.damage.has(partition)))),
+    ];
   }
 
   /** Those of `damaged` of which no node has a complete copy, in some keyspace. */

@@ -48,9 +48,9 @@ function flipBit(node: NodeProcess, corruptValue: string): void {
   }
 }
 
-function untilHealth({ port }: NodeProcess, field: string): Promise<void> {
+function untilInfo({ port }: NodeProcess, field: string): Promise<void> {
   return waitUntil(field, CATCH_UP_MS, async () => {
-    const info = String(await sendCommand(port, 'INFO', 'health'));
+    const info = String(await sendCommand(port, 'INFO', 'all'));
     return info.includes(field) || info;
   });
 }
@@ -65,7 +65,7 @@ test.serial('a single node returns no old tombstone, and reports that its backup
   await sendCommand(cluster.node(0).port, 'DEL', ...names);
   await sendCommand((await restart(cluster, 0)).port, 'MSET', ...pairs);
   const node = await restart(cluster, 0, values[COUNT / 2]);
-  await untilHealth(node, 'store_damaged_partitions:1');
+  await untilInfo(node, 'store_damaged_partitions:1');
   const listed = (await sendCommand(node.port, 'KEYS', '*')) as string[];
   t.true(listed.length > 0.9 * COUNT && listed.length < COUNT, `${listed.length} keys`);
   const client = new Redis(node.port, '127.0.0.1');
@@ -92,7 +92,7 @@ test.serial('a single node does not count the unreadable fields of a hash as abs
   const cluster = await start(t, 1);
   await sendCommand(cluster.node(0).port, 'HSET', 'hash', ...pairs);
   const node = await restart(cluster, 0, values[COUNT / 2]);
-  await untilHealth(node, 'store_damaged_partitions:1');
+  await untilInfo(node, 'store_damaged_partitions:1');
   const length = await sendCommand(node.port, 'HLEN', 'hash').catch(({ message }) => message.split(' ')[0]);
   t.true(length === COUNT || length === 'IOERR', `${length}`);
 });
@@ -109,8 +109,8 @@ test.serial('a damaged leader leaves its keys to the others, and backups stay co
     async () => (await runTool(cluster.node(0), 'status')).code === 0 || 'no',
   );
   const node = await restart(cluster, leader, values[COUNT / 2]);
-  await untilHealth(node, 'store_damaged_partitions:1');
-  await untilHealth(node, 'readiness:ready');
+  await untilInfo(node, 'store_damaged_partitions:1');
+  await untilInfo(node, 'readiness:ready');
   for (const port of cluster.ports) {
     t.is(await sendCommand(port, 'HSET', 'hash', names[0], values[0]), 0);
     t.deepEqual(((await sendCommand(port, 'HVALS', 'hash')) as string[]).sort(), values.toSorted());
@@ -124,9 +124,9 @@ for (const words of [['SET', 'key', LONG_VALUE], ['FLUSHALL']]) {
     const cluster = await start(t, 1);
     await sendCommand(cluster.node(0).port, 'SET', 'key', LONG_VALUE);
     const node = await restart(cluster, 0, LONG_VALUE);
-    await untilHealth(node, 'store_damaged_partitions:1');
+    await untilInfo(node, 'store_damaged_partitions:1');
     t.is(await sendCommand(node.port, ...words), 'OK');
-    await untilHealth(node, 'store_damaged_partitions:0');
+    await untilInfo(node, 'store_damaged_partitions:0');
     t.is((await runTool(node, 'status')).code, 0);
   });
 }
@@ -134,8 +134,8 @@ for (const words of [['SET', 'key', LONG_VALUE], ['FLUSHALL']]) {
 test.serial('two nodes list all keys although one has a corrupt block', async (t) => {
   const cluster = await start(t, 2);
   await sendCommand(cluster.node(0).port, 'MSET', ...pairs);
-  await untilHealth(await restart(cluster, 0, values[COUNT / 2]), 'store_damaged_partitions:1');
-  await untilHealth(cluster.node(0), 'readiness:ready');
+  await untilInfo(await restart(cluster, 0, values[COUNT / 2]), 'store_damaged_partitions:1');
+  await untilInfo(cluster.node(0), 'readiness:ready');
   // A read needs both replicas, so the scan fails until anti-entropy has replaced the unreadable keys.
   const count = async (port: number) => ((await sendCommand(port, 'KEYS', '*')) as string[]).length;
   await waitUntil('the keys are repaired', CATCH_UP_MS, async () => (await count(cluster.ports[0])) > 0 || 'no keys');
@@ -145,7 +145,7 @@ test.serial('two nodes list all keys although one has a corrupt block', async (t
 test.serial('with N = 1, a damaged key fails through every node, and its node cannot leave', async (t) => {
   const cluster = await start(t, 2, '--n', '1', '--r', '1', '--w', '1');
   await sendCommand(cluster.node(0).port, 'SET', 'key', LONG_VALUE);
-  for (const index of [0, 1]) await untilHealth(await restart(cluster, index, LONG_VALUE), 'readiness:ready');
+  for (const index of [0, 1]) await untilInfo(await restart(cluster, index, LONG_VALUE), 'readiness:ready');
   for (const port of cluster.ports)
     await t.throwsAsync(sendCommand(port, 'GET', 'key'), { message: /IOERR|CLUSTERDOWN/ });
   const infos = await Promise.all(cluster.ports.map((port) => sendCommand(port, 'INFO', 'health')));
@@ -164,22 +164,49 @@ test.serial('with N = 1, a damaged key fails through every node, and its node ca
   for (const port of cluster.ports) t.is(await sendCommand(port, 'GET', 'key'), 'new');
 });
 
-test.serial('a join does not take over a damaged only copy until it is repaired', async (t) => {
-  const cluster = await start(t, 1, '--transfer-settle-ms', '1000');
-  await sendCommand(cluster.ports[0], 'MSET', ...pairs, 'key', LONG_VALUE);
-  await untilHealth(await restart(cluster, 0, LONG_VALUE), 'store_damaged_partitions:1');
-  const joined = await cluster.join();
-  const untilReceived = (count: number) =>
-    waitUntil(`${count} partitions are received`, CATCH_UP_MS, async () => {
-      const info = String(await sendCommand(joined.port, 'INFO', 'everything'));
-      const isWaiting = count === 4 || /transfer_pulls_broken_off:[1-9]/.test(info);
-      return (isWaiting && info.includes(`transfer_partitions_received:${count}`)) || info;
-    });
-  await untilReceived(3);
-  await t.throwsAsync(sendCommand(joined.port, 'GET', 'key'));
-  await sendCommand(cluster.ports[0], 'SET', 'key', 'new');
-  await untilReceived(4);
-  t.deepEqual(await sendCommand(joined.port, 'MGET', 'key', ...names), ['new', ...values]);
+for (const words of [
+  ['SET', 'key', LONG_VALUE],
+  ['HSET', 'key', ...pairs, 'field', LONG_VALUE],
+]) {
+  test.serial(`a join waits for an only copy that is damaged after ${words[0]}, also across a restart`, async (t) => {
+    const cluster = await start(t, 1, '--transfer-settle-ms', '1000');
+    await sendCommand(cluster.ports[0], 'MSET', ...pairs);
+    await sendCommand(cluster.ports[0], ...words);
+    await untilInfo(await restart(cluster, 0, LONG_VALUE), 'store_damaged_partitions:1');
+    const joined = await cluster.join();
+    const counter = async (name: string) =>
+      Number(
+        new RegExp(`^transfer_${name}:(\\d+)`, 'm').exec(String(await sendCommand(joined.port, 'INFO', 'all')))?.[1],
+      );
+    const untilCounted = (name: string, count: number) =>
+      waitUntil(name, CATCH_UP_MS, async () => (await counter(name)) >= count || `fewer than ${count}`);
+    await untilCounted('partitions_received', 3);
+    await restart(cluster, 0);
+    await untilCounted('pulls_broken_off', (await counter('pulls_broken_off')) + 1);
+    t.is(await counter('partitions_received'), 3);
+    await sendCommand(cluster.ports[0], 'SET', 'key', 'new');
+    await untilCounted('partitions_received', 4);
+    t.deepEqual(await sendCommand(joined.port, 'MGET', 'key', ...names), ['new', ...values]);
+  });
+}
+
+test.serial('a node leaves although a value that others hold was damaged while it ran', async (t) => {
+  const flags = ['--maxmemory', '8mb', '--transfer-settle-ms', '1000', '--keyspace', 'one: n=1 r=1 w=1'];
+  const cluster = await start(t, 3, ...flags);
+  const { port } = cluster.node(0);
+  // Each partition gets a damaged value, so that one of them is also this node's for N = 1.
+  const damaged = Array.from({ length: 20 }, () => randomBytes(3_000).toString('base64'));
+  await sendCommand(port, 'MSET', ...damaged.flatMap((value, at) => [`damaged:${at}`, value]));
+  for (let batch = 0; batch < 70; batch++)
+    await sendCommand(port, 'MSET', ...names.slice(0, 100).flatMap((name) => [`${batch}${name}`, LONG_VALUE]));
+  await waitUntilCaughtUp(cluster.ports);
+  const leaving = await restart(cluster, 2);
+  await untilInfo(leaving, 'readiness:ready');
+  await untilInfo(leaving, '\nwarm:1');
+  for (const value of damaged) flipBit(leaving, value);
+  t.is((await cluster.leave(leaving)).code, 0);
+  t.regex(readFileSync(leaving.start.logPath, 'utf8'), /a stored partition is damaged/);
+  t.deepEqual(await sendCommand(port, 'MGET', ...damaged.map((_, at) => `damaged:${at}`)), damaged);
 });
 
 test.serial('a voter whose strict key is damaged forms no majority with one that missed the write', async (t) => {

@@ -32,6 +32,7 @@ import { OrphanHandoff } from '../handoff/orphan-handoff.js';
 import { DROP_ROWS } from './limits.js';
 import type { RebalanceNode } from './rebalance-node.js';
 import type { ReplicationGroup } from './roles.js';
+import { groupIdOf } from './transfer-rows.js';
 
 /** The differing leaves for each primary, or undefined if its tree is equal. */
 type Differing = ReadonlyMap<Peer, LeafSet | undefined>;
@@ -42,6 +43,8 @@ export class Cleanup {
   readonly #handoff: OrphanHandoff;
   readonly #hints: Pick<HintedHandoff, 'isHinted'>;
   readonly #pause: Pause;
+  /** By group id: the rows that its tree still counts, although they have become unreadable. */
+  readonly #unreadable = new Map<number, number>();
   #stopped = false;
 
   constructor(node: RebalanceNode, hints: Pick<HintedHandoff, 'isHinted'>, graceMs: number) {
@@ -59,18 +62,31 @@ export class Cleanup {
     this.#fallbackCleanup.stop();
   }
 
+  /** Whether the group has no readable row. Valid only while its tree is built. */
+  isEmpty(group: ReplicationGroup): boolean {
+    const { keys } = this.#node.forest.tree(group.n, group.partition);
+    return (
+      keys === 0 || (this.#node.replica.damage.has(group.partition) && keys === this.#unreadable.get(groupIdOf(group)))
+    );
+  }
+
   /** Drops the rows that can be dropped now. Returns whether none is left. Rejects with `StoreError`. */
   async clear({ partition, n }: ReplicationGroup): Promise<boolean> {
     const { forest, throttle, keyspaces, replica, routes } = this.#node;
     if (!forest.isBuilt(partition)) return false;
-    if (forest.tree(n, partition).keys === 0) return true;
+    if (this.isEmpty({ partition, n })) return true;
+    const { keys } = forest.tree(n, partition);
+    let hasRows = false;
     let differing: Differing | undefined;
     let compared = -1;
     await replica.scans.scanPartition(partition, async (rows, part) => {
+      const ofGroup = rows.filter(({ address }) => keyspaces.ofRow(address).n === n);
+      if (ofGroup.length === 0) return true;
+      hasRows = true;
       if (part !== compared) differing = await this.#compare({ partition, n });
       compared = part;
       if (differing === undefined) return false;
-      const mine = rows.filter(({ address }) => keyspaces.ofRow(address).n === n && !this.#hints.isHinted(address));
+      const mine = ofGroup.filter(({ address }) => !this.#hints.isHinted(address));
       for (let from = 0; from < mine.length; from += DROP_ROWS) {
         const batch = mine.slice(from, from + DROP_ROWS);
         if (!(await throttle.admit('transfer', batch.length)) || this.#stopped) return false;
@@ -81,7 +97,8 @@ export class Cleanup {
       }
       return true;
     });
-    return forest.tree(n, partition).keys === 0;
+    if (!hasRows && replica.damage.has(partition)) this.#unreadable.set(groupIdOf({ partition, n }), keys);
+    return this.isEmpty({ partition, n });
   }
 
   /** Returns undefined if the trees cannot be compared now. */

@@ -148,12 +148,12 @@ export class PartitionRetirer extends BackgroundLoop {
    * with `StoreError`.
    */
   async #departAll(): Promise<void> {
-    const { forest, membership } = this.node;
+    const { membership } = this.node;
     const { id } = membership.self;
     const groups = [...everyGroup(this.node)].filter(
       (group) =>
         this.rows.of(group)?.state !== 'departing' &&
-        forest.tree(group.n, group.partition).keys > 0 &&
+        !this.#cleanup.isEmpty(group) &&
         !membership.holds(id, group.partition, group.n),
     );
     await this.#depart(groups);
@@ -218,7 +218,7 @@ export class PartitionRetirer extends BackgroundLoop {
     if (this.hints.count > 0) this.#dropUndeliverableHints();
     const isEmpty = groups.every(
       ({ partition, n }) =>
-        forest.isBuilt(partition) && replica.serves(partition) && forest.tree(n, partition).keys === 0,
+        forest.isBuilt(partition) && replica.serves(partition) && this.#cleanup.isEmpty({ partition, n }),
     );
     if (!isEmpty || !this.hints.loaded || this.hints.count > 0) return;
     if (!(await membership.gone())) {

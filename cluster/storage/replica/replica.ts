@@ -496,6 +496,11 @@ export class Replica {
     return this.#parts.warmUp.warm;
   }
 
+  /** Whether the warm-up has read all rows of the partition, and so has found any damage. */
+  isWarm(partition: Partition): boolean {
+    return this.#parts.warmUp.hasScanned(partition);
+  }
+
   /** Resolves once `warm` (or once stopped). */
   whenWarm(): Promise<void> {
     return this.#parts.warmUp.whenWarm();

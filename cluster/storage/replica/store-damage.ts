@@ -10,7 +10,7 @@ import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import { recordError } from '../cache/record.js';
 import type { Watermarks } from '../counts/watermarks.js';
-import { partitionRange, STORAGE_KIND, storedDb } from '../disk/layout.js';
+import { partitionRange, STORAGE_KIND, storedAddress, storedDb } from '../disk/layout.js';
 import { DAMAGE_CHECK_MAX_MS, DAMAGE_CHECK_MIN_MS, DAMAGED_ROWS_MAX, SCAN_BYTES, SCAN_ROWS } from './limits.js';
 
 export class StoreDamage {
@@ -27,6 +27,8 @@ export class StoreDamage {
   readonly #highestCounter: () => number;
   /** By partition and storage key: the highest counter at the time that the row was first found damaged. */
   readonly #partitions = new Map<Partition, Map<string, number>>();
+  /** The partitions with more damaged rows than `#partitions` lists. */
+  readonly #partlyListed = new Set<Partition>();
   #timer: Timer | undefined;
   #running: Promise<void> | undefined;
   #isStopped = false;
@@ -47,12 +49,19 @@ export class StoreDamage {
     return this.#partitions.has(partition);
   }
 
+  /** The rows that were found damaged, some of which may since have been replaced. Undefined if not all are known. */
+  rowsOf(partition: Partition): Address[] | undefined {
+    if (this.#partlyListed.has(partition)) return undefined;
+    return Array.from(this.#partitions.get(partition)?.keys() ?? [], (name) => storedAddress(Buffer.from(name, 'hex')));
+  }
+
   /** Marks the partition as damaged until a later check can read all of it. `key` is the damaged row's, if known. */
   add(partition: Partition, reason: string, key: Buffer | undefined): void {
     const known = this.#partitions.get(partition);
     const rows = known ?? new Map<string, number>();
     if (key !== undefined && rows.size < DAMAGED_ROWS_MAX && !rows.has(key.toString('hex')))
       rows.set(key.toString('hex'), this.#highestCounter());
+    if (key === undefined || !rows.has(key.toString('hex'))) this.#partlyListed.add(partition);
     if (known !== undefined) return;
     this.#partitions.set(partition, rows);
     this.#world.log.error({ partition, reason }, 'a stored partition is damaged');
@@ -98,6 +107,7 @@ export class StoreDamage {
     for (const partition of [...this.#partitions.keys()]) {
       if (!(await this.#isIntact(partition))) continue;
       this.#partitions.delete(partition);
+      this.#partlyListed.delete(partition);
       this.#world.log.info({ partition }, 'a damaged partition is repaired');
     }
   }

@@ -95,6 +95,10 @@ export class WarmUp {
     this.#running = this.#run(this.#mayBeEmpty && this.#cache.entries === 0);
   }
 
+  hasScanned(partition: Partition): boolean {
+    return !this.#remaining.has(partition);
+  }
+
   /** Resolves when everything is counted, or when the warm-up was stopped. */
   whenWarm(): Promise<void> {
     if (this.warm || this.#stopped) return Promise.resolve();
