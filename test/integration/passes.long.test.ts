@@ -10,7 +10,7 @@ test('npm run passes lists the source files that SET runs, and lists hash files 
   const { stdout } = await promisify(execFile)(process.execPath, [SCRIPT, 'passes', '--files']);
   const [set, hset, sums] = stdout.split('\n\n');
   for (const files of [set, hset]) t.regex(files, /^cluster\/storage\/replica\/replica\.ts +\d+$/m);
-  t.notRegex(set, /^server\/commands\/hashes\//m);
-  t.regex(hset, /^server\/commands\/hashes\//m);
+  t.notRegex(set, /^server\/types\/hash\/commands\//m);
+  t.regex(hset, /^server\/types\/hash\/commands\//m);
   t.regex(sums, /^SET, this tree( +\d+){4}$/m);
 });
