@@ -190,6 +190,18 @@ for (const words of [
   });
 }
 
+test.serial('a join copies a value that is damaged on disk but intact in the cache', async (t) => {
+  const cluster = await start(t, 1, '--r', '1', '--w', '1', '--transfer-settle-ms', '1000');
+  await sendCommand(cluster.ports[0], 'SET', 'key', LONG_VALUE);
+  const source = await restart(cluster, 0);
+  await untilInfo(source, '\nwarm:1');
+  flipBit(source, LONG_VALUE);
+  await untilInfo(await cluster.join(), 'transfer_partitions_received:4');
+  t.regex(readFileSync(source.start.logPath, 'utf8'), /a stored partition is damaged/);
+  await stop(cluster, 0);
+  t.is(await sendCommand(cluster.ports[1], 'GET', 'key'), LONG_VALUE);
+});
+
 test.serial('a node leaves although a value that others hold was damaged while it ran', async (t) => {
   const flags = ['--maxmemory', '8mb', '--transfer-settle-ms', '1000', '--keyspace', 'one: n=1 r=1 w=1'];
   const cluster = await start(t, 3, ...flags);

@@ -181,11 +181,15 @@ export class RecordWriter {
   resetTrailer(entry: Entry, actor: Buffer): void {
     const { record } = entry;
     if (record === undefined) return;
-    // Do not reinstall a flushed record, which would count it again.
-    if (!this.#watermarks.isFlushed(entry.db, record)) {
-      this.#rewrite(entry, Buffer.from(record));
-    }
+    this.storeAgain(entry);
     resetTrailer(entry.record ?? record, actor);
+  }
+
+  /** Writes the entry's record to the store again, unchanged. */
+  storeAgain(entry: Entry): void {
+    const { db, record } = entry;
+    // Do not reinstall a flushed record, which would count it again.
+    if (record !== undefined && !this.#watermarks.isFlushed(db, record)) this.#rewrite(entry, Buffer.from(record));
   }
 
   /**

@@ -364,6 +364,12 @@ export class Replica {
     return true;
   }
 
+  /** Overwrites the key's stored row with its cached record, if there is one. This repairs a damaged row. */
+  storeAgain(address: Address): void {
+    const entry = this.#cache.find(address);
+    if (entry !== undefined && !this.health.isClosed) this.#writer.storeAgain(entry);
+  }
+
   /**
    * Flushes the database in constant time: writes up to `counter` are no longer returned, accepted or counted. Their
    * records are removed later (see `flushedRows`). Future dots must have higher counters.

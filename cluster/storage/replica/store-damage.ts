@@ -49,10 +49,14 @@ export class StoreDamage {
     return this.#partitions.has(partition);
   }
 
-  /** The rows that were found damaged, some of which may since have been replaced. Undefined if not all are known. */
-  rowsOf(partition: Partition): Address[] | undefined {
-    if (this.#partlyListed.has(partition)) return undefined;
+  /** The rows that were found damaged, some of which may since have been replaced. */
+  rowsOf(partition: Partition): Address[] {
     return Array.from(this.#partitions.get(partition)?.keys() ?? [], (name) => storedAddress(Buffer.from(name, 'hex')));
+  }
+
+  /** Whether `rowsOf` is incomplete, because a table block is corrupt or too many rows are damaged. */
+  hasUnlistedRows(partition: Partition): boolean {
+    return this.#partlyListed.has(partition);
   }
 
   /** Marks the partition as damaged until a later check can read all of it. `key` is the damaged row's, if known. */
