@@ -1,6 +1,7 @@
 import test from 'ava';
 import type { Failure } from '../../../cluster/failure.js';
-import type { Written } from '../../../cluster/versioning/codec.js';
+import { decodeObject, type ObjectBytes, type Written } from '../../../cluster/versioning/codec.js';
+import type { VersionVector } from '../../../cluster/versioning/object.js';
 import { ROW, SmallCluster } from '../fixtures/small-cluster.js';
 import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
 import { Prng } from '../world/prng.js';
@@ -41,7 +42,8 @@ interface Latencies {
  */
 async function measure(workload: Workload, freezing: boolean): Promise<Latencies> {
   const { nodes, entryNodes, act, freezeOneIn, pauseUs, jitterUs } = workload;
-  // A write to any other keyspace waits for its key's leader.
+  // A write without a context token waits for its key's leader, so that it takes effect once.
+  const contexts = new Map<string, VersionVector>();
   const keyspaces = [act === 'write' ? ({ ...ROW, reconcile: 'siblings' } as const) : ROW];
   const small = new SmallCluster({ nodes, random: new Prng(1), jitterUs, keyspaces });
   const { cluster, scheduler, violations } = small;
@@ -56,13 +58,14 @@ async function measure(workload: Workload, freezing: boolean): Promise<Latencies
     }
     const key = Buffer.from(`${rng.below(100)}`);
     const dueUs = scheduler.nowUs;
-    const ended = (_state: undefined, failure: Failure | undefined): void => {
+    const ended = (_state: undefined, failure: Failure | undefined, object?: ObjectBytes): void => {
       if (failure !== undefined) throw new Error(`an operation failed: ${failure.code}`);
+      if (object !== undefined) contexts.set(`${key}`, decodeObject(object).clock);
       tookUs.push(scheduler.nowUs - dueUs);
     };
     const session = cluster.machines[rng.below(entryNodes)]?.node?.openSession();
     if (act === 'read') session?.get(session.addressOf(DB, key), undefined, ended);
-    else session?.put(session.addressOf(DB, key), undefined, written(step), undefined, ended);
+    else session?.put(session.addressOf(DB, key), contexts.get(`${key}`), written(step), undefined, ended);
     await scheduler.run(scheduler.nowUs + STEP_US);
   }
   await scheduler.run(scheduler.nowUs + FROZEN_US * 5);
@@ -102,7 +105,7 @@ test.serial('the read p99 stays bounded on busy nodes that stall occasionally', 
   t.true(longestUs <= FROZEN_US / 2, `one read took ${longestUs} µs`);
 });
 
-test.serial('a stalled node does not affect the p99 of writes that need no leader, even as coordinator', async (t) => {
+test.serial('a stalled node does not affect the p99 of writes with a context, even as coordinator', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const writes: Workload = { ...CALM, nodes: 5, act: 'write', freezeOneIn: 200 };
   const [baseline, frozen] = [await measure(writes, false), await measure(writes, true)];
