@@ -127,7 +127,11 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
   const identity = await Identity.open(store, counted, partitionCount, downtimeMaxMs, (from, to) =>
     hybridClock.spanMs(from, to),
   );
-  identity.saveWithCounter(() => ({ wallMs: clock.nowMs() - clock.advancedMs, leaps: hybridClock.leaps }));
+  identity.saveWithCounter(() => ({
+    counter: hybridClock.highWatermark,
+    wallMs: clock.nowMs() - clock.advancedMs,
+    leaps: hybridClock.leaps,
+  }));
   hybridClock.onLeap(() => identity.saveCounter(hybridClock.highWatermark));
   const mayQuarantine = identity.quarantine?.moving === true;
   // Quarantine works on individual rows, so journaled records must be written out instead of staying in memory.

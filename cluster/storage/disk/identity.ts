@@ -98,7 +98,7 @@ export class Identity {
   #savedCounter: number;
   #isSavingCounter = false;
   #saving: Promise<void> = Promise.resolve();
-  #clockState: () => Omit<CounterWatermark, 'counter'> = () => ({ wallMs: undefined, leaps: [] });
+  #clockState: () => CounterWatermark = () => ({ counter: 0, wallMs: undefined, leaps: [] });
 
   private constructor(
     store: Store,
@@ -221,7 +221,7 @@ export class Identity {
   }
 
   /** Registers the source of the clock state that is saved with the counter. */
-  saveWithCounter(clockState: () => Omit<CounterWatermark, 'counter'>): void {
+  saveWithCounter(clockState: () => CounterWatermark): void {
     this.#clockState = clockState;
   }
 
@@ -262,7 +262,7 @@ export class Identity {
   close(counter: number, shutdownState?: Buffer): Promise<void> {
     const alive = u64(this.#world.clock.nowMs());
     const rows = [
-      { key: KEY.counter, value: encodeWatermark({ counter, ...this.#clockState() }) },
+      { key: KEY.counter, value: this.#encodeCounter(counter) },
       { key: KEY.alive, value: alive },
       ...(shutdownState === undefined || this.#quarantine !== undefined
         ? []
@@ -278,9 +278,15 @@ export class Identity {
     this.#world.log.debug({ actor: this.#actor }, 'started a new actor epoch');
   }
 
+  /** An older counter beside the current wall time would set the clock back at the next start. */
+  #encodeCounter(counter: number): Buffer {
+    const state = this.#clockState();
+    return encodeWatermark({ ...state, counter: Math.max(counter, state.counter) });
+  }
+
   #writeCounter(counter: number): void {
     this.#isSavingCounter = true;
-    const value = encodeWatermark({ counter, ...this.#clockState() });
+    const value = this.#encodeCounter(counter);
     this.#store.write([{ key: KEY.counter, value }], false, (error) => {
       this.#isSavingCounter = false;
       // Advance even on failure, so that a failing store is not retried on every write.

@@ -1,5 +1,6 @@
 import test from 'ava';
 import { StoreError } from '../../../../../cluster/ports/store.js';
+import { loadCounters, startAfter } from '../../../../../cluster/storage/disk/counter-watermark.js';
 import { Identity } from '../../../../../cluster/storage/disk/identity.js';
 import { type MemoryDisk, MemoryStore } from '../../../../simulation/world/memory-store.js';
 import { ManualWorld } from './manual-world.js';
@@ -53,6 +54,17 @@ for (const lost of ['process', 'power'] as const) {
     t.not(second.identity.actor, first.identity.actor);
   });
 }
+
+test('a counter that is saved late does not set the clock back after a crash', async (t) => {
+  const world = new ManualWorld();
+  const { store, identity } = await open(world);
+  const wallMs = world.clock.nowMs();
+  identity.saveWithCounter(() => ({ counter: wallMs * 1000, wallMs, leaps: [] }));
+  identity.noteCounter(wallMs * 1000 - 5 * SECOND_US);
+  await world.timers.advance(100);
+  const saved = await world.timers.until(loadCounters(store));
+  t.is(startAfter(saved, wallMs + HOUR_MS).atUs, (wallMs + HOUR_MS) * 1000);
+});
 
 test('after a crash, counters resume near the last one, even if the clock was set back', async (t) => {
   const world = new ManualWorld();
