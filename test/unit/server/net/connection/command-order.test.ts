@@ -44,6 +44,15 @@ function holdsBack(earlier: Command, { orderClass, keys, isMessage }: Command): 
 
 const hasSameSingleKey = (one: Command, other: Command) => one.keys?.length === 1 && `${one.keys}` === `${other.keys}`;
 
+/** Joins two commands and takes a third along. Random steps can miss that in all runs. */
+const RARE_STEPS = [
+  { orderClass: 0, keys: ['b'], kind: 'alone', repliesAtOnce: false },
+  { orderClass: 1, keys: ['a'], kind: 'joinable', repliesAtOnce: false },
+  { orderClass: 1, keys: ['a'], kind: 'joinable', repliesAtOnce: false },
+  { orderClass: 2, keys: ['a'], kind: 'single', repliesAtOnce: false },
+  0,
+] satisfies (number | (typeof arrival extends fc.Arbitrary<infer Step> ? Step : never))[];
+
 test('a command starts exactly when nothing holds it back but its own job, or those on its single key', async (t) => {
   let [joinedCount, takenAlongCount] = [0, 0];
   await fc.assert(
@@ -95,7 +104,7 @@ test('a command starts exactly when nothing holds it back but its own job, or th
         t.true(all.every((command) => command.state !== 'waiting' || mustWait(command)));
       }
     }),
-    { numRuns: 300 },
+    { numRuns: 300, examples: [[RARE_STEPS]] },
   );
   t.true(joinedCount > 0 && takenAlongCount > 0);
 });
