@@ -44,7 +44,8 @@ export async function mayLoseRows(
 
 /** A write may have replaced the row, or the collection that it belongs to. */
 async function isStillMissing(replica: Replica, address: Address): Promise<boolean> {
-  // Scans skip a damaged row even if the cache has an intact copy, so store that copy. The peer's verification then finds it.
+  // Scans skip a damaged row even if the cache has an intact copy, so store that copy.
+  // The peer's verification or anti-entropy then finds it.
   replica.storeAgain(address);
   if ((await readLocal(replica, address)) !== 'unreadable') return false;
   if (!isElement(address)) return true;

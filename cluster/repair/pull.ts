@@ -67,8 +67,8 @@ const ROW = fieldsOf({ db: U8, key: TEXT, object: OBJECT });
 const ROWS = restOf(ROW);
 
 /**
- * Serves `QUERY_KIND.pull` if the replica serves the partition. Calls `onSent` for every page. While `mayLoseRows` holds,
- * the peer gets all readable rows but no last page, so that it does not count its copy as complete.
+ * Serves `QUERY_KIND.pull` if the replica serves the partition. Calls `onSent` for every page. While `mayLoseRows`
+ * holds, the peer gets all readable rows but no last page, so that it does not count its copy as complete.
  */
 export function servePull(
   replica: Replica,

@@ -179,8 +179,8 @@ export class KeyLoader {
   }
 
   /**
-   * Handles a failed read. If `replaces` is set, a waiting write replaces the corrupt row. Reads before that write fail, so that the key does
-   * not appear absent.
+   * Handles a failed read. If `replaces` is set, a waiting write replaces the corrupt row. Reads before that write
+   * fail, so that the key does not appear absent.
    */
   #loadFailed(
     entry: Entry,
