@@ -16,6 +16,7 @@ const UNORDERED_PAIRS = /^(?:HGETALL|[HZ]SCAN) /;
 /** A `BY` pattern without `*` skips the sorting, and a set has no order of its own. */
 const UNSORTED_SET = /^SORT(?:_RO)? (?:set\d|\{t\}set) (?:.* )?BY [^* ]+(?: |$)/i;
 const CLAIMS = /^XREADGROUP .*CLAIM/i;
+const REFCOUNT = /^OBJECT REFCOUNT /i;
 const RANDOM = /^(?:[SZ]RANDMEMBER|HRANDFIELD|RANDOMKEY)\b/;
 
 export interface ReplyContext {
@@ -52,6 +53,8 @@ export function areEquivalent(
   )
     return true;
   if (RANDOM.test(line) && same(shapeOf)) return true;
+  // Until `EXEC` returns, Redis also counts the queued argument that became the value.
+  if (REFCOUNT.test(line) && history.includes('MULTI') && redis === ':2\r\n') return ours === ':1\r\n';
   if (haveSameTimes(line, redis, ours, elapsedMs)) return true;
   return allowedDifferences.some(
     ({ when, after, normalize }) => when.test(line) && (after?.test(history.join('\n')) ?? true) && same(normalize),
