@@ -130,9 +130,9 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
   identity.saveWithCounter(() => ({
     counter: hybridClock.highWatermark,
     wallMs: clock.nowMs() - clock.advancedMs,
+    systemMs: clock.machineMs(),
     leaps: hybridClock.leaps,
   }));
-  hybridClock.onLeap(() => identity.saveCounter(hybridClock.highWatermark));
   const mayQuarantine = identity.quarantine?.moving === true;
   // Quarantine works on individual rows, so journaled records must be written out instead of staying in memory.
   const memoryBytesMax = mayQuarantine ? 0 : options.memoryBytesMax;
@@ -140,6 +140,9 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
     recoverJournal(store, world.log, { partitionCount, memoryBytesMax }),
     identity.saved(),
   ]);
+  // The time that the peers have just reported must survive a crash.
+  identity.markAlive();
+  hybridClock.onLeap(() => identity.markAlive());
   const keyspaces = new Keyspaces(options.keyspaces);
   const forest = new MerkleForest(partitionCount, keyspaces);
   const trees = identity.shutdownState && decodeShutdownState(identity.shutdownState).trees;
@@ -214,9 +217,11 @@ async function hybridClockOf(
   const [first] = peerTimes;
   // An advance that this node has missed must not count as downtime.
   const start = { ...startAfter(watermark, wall.nowMs() - wall.advancedMs), isAdvanced: wall.advancedMs > 0 };
-  const clock = new HybridClock(world.clock, first === undefined ? start : { ...start, atUs: first.us });
+  const resumed = first === undefined ? start : { ...start, floor: watermark.counter, atUs: first.us };
+  const clock = new HybridClock(world.clock, resumed);
   for (const { us, leaps } of peerTimes) clock.follow(us, leaps);
   if (start.isAdvanced) clock.advanceTo(wall.nowMs() * COUNTERS_PER_MS);
+  clock.catchUpWith(wall.confirmed.nowMs());
   return {
     hybridClock: clock,
     reachedPeerCount: peerTimes.length,

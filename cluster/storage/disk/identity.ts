@@ -225,19 +225,18 @@ export class Identity {
     this.#clockState = clockState;
   }
 
-  /** Saves `counter` in the background now, because the accompanying clock state has changed. */
-  saveCounter(counter: number): void {
-    if (!this.#isSavingCounter) this.#writeCounter(counter);
-  }
-
   /** HOT PATH. Records that `counter` was issued, and periodically saves it in the background. */
   noteCounter(counter: number): void {
     if (counter - this.#savedCounter >= COUNTER_SAVE_US && !this.#isSavingCounter) this.#writeCounter(counter);
   }
 
-  /** Writes a heartbeat in the background. */
+  /** Writes a heartbeat and the clock state in the background. */
   markAlive(): void {
-    this.#store.write([{ key: KEY.alive, value: u64(this.#world.clock.nowMs()) }], false, (error) => {
+    const rows = [
+      { key: KEY.counter, value: this.#encodeCounter(this.#savedCounter) },
+      { key: KEY.alive, value: u64(this.#world.clock.nowMs()) },
+    ];
+    this.#store.write(rows, false, (error) => {
       if (error !== undefined) this.#world.log.warn({ reason: error.message }, 'the heartbeat could not be stored');
     });
   }

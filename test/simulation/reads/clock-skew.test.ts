@@ -158,6 +158,63 @@ test('a node that starts with a wrong clock corrects it before opening and does 
   }
 });
 
+test('a node that starts first does not count the error of its clock as downtime, corrected or not', async (t) => {
+  for (const aheadMs of [YEAR_MS, -YEAR_MS]) {
+    for (const laterAheadMs of [aheadMs, 0]) {
+      const { machines, first, pass: advance } = await threeNodes();
+      first.skewMs = aheadMs;
+      await advance(15_000);
+      const before = first.node?.hybridClock.next() ?? 0;
+      for (const machine of machines) machine.stop(() => undefined);
+      await advance(10_000);
+      first.skewMs = laterAheadMs;
+      first.start();
+      await advance(2_000);
+      const ageMs = first.node?.hybridClock.ageMs(before) ?? 0;
+      t.true(Math.abs(ageMs - 12_000) < 1_000, `${aheadMs}, then ${laterAheadMs}: ${ageMs} ms`);
+    }
+  }
+});
+
+test('the time that a start with a slow clock has missed is made up at the next start', async (t) => {
+  const { machines, pass: advance } = await threeNodes();
+  for (const skewMs of [-HOUR_MS, 0]) {
+    for (const machine of machines) machine.stop(() => undefined);
+    await advance(60_000);
+    for (const machine of machines) {
+      machine.skewMs = skewMs;
+      machine.start();
+      await advance(2_000);
+    }
+    for (const machine of machines) machine.skewMs = 0;
+    await advance(10_000);
+  }
+  for (const { node, nowMs } of machines) t.true(Math.abs((node?.hybridClock.nowMs() ?? 0) - nowMs) < 100);
+});
+
+test('after a crash, a node that starts alone issues counters above those that it has seen', async (t) => {
+  for (const [missesLeap, skewMs] of [
+    [true, 0],
+    [false, -HOUR_MS],
+  ] as const) {
+    const { machines, first, pass: advance } = await threeNodes();
+    const { hybridClock } = machines[1].node ?? {};
+    if (missesLeap) {
+      first.crash('process');
+      hybridClock?.follow(hybridClock.nowUs() + HOUR_MS * 1000, []);
+      await advance(5_000);
+      first.start();
+    }
+    await advance(missesLeap ? 1_000 : 33_000);
+    const seen = hybridClock?.next() ?? Number.POSITIVE_INFINITY;
+    for (const machine of machines) machine.crash('process');
+    first.skewMs = skewMs;
+    first.start();
+    await advance(1_000);
+    t.true((first.node?.hybridClock.next() ?? 0) > seen, `skew ${skewMs}`);
+  }
+});
+
 test('a node that ignores the clocks of its peers expires keys too early', async (t) => {
   const tampering: Tampering = {
     node(_machine, { clock }) {
