@@ -130,7 +130,6 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
   identity.saveWithCounter(() => ({
     counter: hybridClock.highWatermark,
     wallMs: clock.nowMs() - clock.advancedMs,
-    systemMs: clock.machineMs(),
     leaps: hybridClock.leaps,
   }));
   const mayQuarantine = identity.quarantine?.moving === true;
@@ -141,7 +140,7 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
     identity.saved(),
   ]);
   // The time that the peers have just reported must survive a crash.
-  identity.markAlive();
+  if (reachedPeerCount > 0) identity.markAlive();
   hybridClock.onLeap(() => identity.markAlive());
   const keyspaces = new Keyspaces(options.keyspaces);
   const forest = new MerkleForest(partitionCount, keyspaces);

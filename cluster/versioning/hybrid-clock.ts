@@ -139,7 +139,7 @@ export class HybridClock implements Clock {
 
   /**
    * Removes a lag that an earlier run has left. While a site is cut off, only the wall clock orders its writes after
-   * those of other sites. Call it only at startup, so that a wrong step of a running node's clock changes no order.
+   * those of other sites. Call it only at startup, so that a wrong step of the clock changes no order until then.
    */
   catchUpWith(wallMs: number): void {
     const us = Math.min(wallMs * COUNTERS_PER_MS, START_MAX);

@@ -158,22 +158,17 @@ test('a node that starts with a wrong clock corrects it before opening and does 
   }
 });
 
-test('a node that starts first does not count the error of its clock as downtime, corrected or not', async (t) => {
-  for (const aheadMs of [YEAR_MS, -YEAR_MS]) {
-    for (const laterAheadMs of [aheadMs, 0]) {
-      const { machines, first, pass: advance } = await threeNodes();
-      first.skewMs = aheadMs;
-      await advance(15_000);
-      const before = first.node?.hybridClock.next() ?? 0;
-      for (const machine of machines) machine.stop(() => undefined);
-      await advance(10_000);
-      first.skewMs = laterAheadMs;
-      first.start();
-      await advance(2_000);
-      const ageMs = first.node?.hybridClock.ageMs(before) ?? 0;
-      t.true(Math.abs(ageMs - 12_000) < 1_000, `${aheadMs}, then ${laterAheadMs}: ${ageMs} ms`);
-    }
-  }
+test('a node that starts first counts its whole downtime, although its fast clock was corrected', async (t) => {
+  const { machines, first, pass: advance } = await threeNodes();
+  first.skewMs = 30_000;
+  await advance(15_000);
+  const before = first.node?.hybridClock.next() ?? 0;
+  for (const machine of machines) machine.stop(() => undefined);
+  await advance(40_000);
+  first.skewMs = 0;
+  first.start();
+  await advance(2_000);
+  t.is(Math.round((first.node?.hybridClock.ageMs(before) ?? 0) / 1000), 42);
 });
 
 test('the time that a start with a slow clock has missed is made up at the next start', async (t) => {

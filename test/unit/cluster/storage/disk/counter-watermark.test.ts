@@ -8,7 +8,7 @@ const NOW_MS = 1_700_000_000_000;
 const HOUR_MS = 3_600_000;
 
 test('a counter watermark round-trips', (t) => {
-  const watermark = { counter: 12, wallMs: 34, systemMs: 56, leaps: [{ from: 1, to: 9 }] };
+  const watermark = { counter: 12, wallMs: 34, leaps: [{ from: 1, to: 9 }] };
   t.deepEqual(decodeWatermark(encodeWatermark(watermark)), watermark);
   t.deepEqual(decodeWatermark(undefined), { counter: 0, wallMs: undefined, leaps: [] });
 });
@@ -20,13 +20,6 @@ test('the legacy counter-only watermark is compatible in both directions', (t) =
   t.deepEqual(encodeWatermark({ counter: 56, wallMs: 1, leaps: [] }).subarray(0, 8), legacy);
 });
 
-test('a watermark without the system clock has its wall time instead', (t) => {
-  for (const leaps of [[], [{ from: 1, to: 9 }]]) {
-    const row = encodeWatermark({ counter: 12, wallMs: 34, systemMs: 56, leaps }).subarray(0, -8);
-    t.deepEqual(decodeWatermark(row), { counter: 12, wallMs: 34, systemMs: 34, leaps });
-  }
-});
-
 test('after a restart, counters resume at the watermark plus the elapsed wall time', (t) => {
   const counter = (NOW_MS + 1_000 * HOUR_MS) * 1000;
   const clockAt = (nowMs: number): HybridClock => {
@@ -34,6 +27,7 @@ test('after a restart, counters resume at the watermark plus the elapsed wall ti
     return new HybridClock({ nowMs: () => nowMs, monotonicUs: () => 0 }, start);
   };
   t.is(clockAt(NOW_MS + HOUR_MS).next(), counter + HOUR_MS * 1000);
+  t.is(clockAt(NOW_MS - 1).next(), counter + 2);
   const setBack = clockAt(NOW_MS - HOUR_MS);
   t.true(setBack.next() > counter + HEARTBEAT_PERIOD_MAX_MS * 1000, 'unsaved counters are skipped');
   t.is(setBack.ageMs(counter), 0);
