@@ -132,6 +132,7 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
     wallMs: clock.nowMs() - clock.advancedMs,
     leaps: hybridClock.leaps,
   }));
+  hybridClock.onLeap(() => identity.saveCounter(hybridClock.highWatermark));
   const mayQuarantine = identity.quarantine?.moving === true;
   // Quarantine works on individual rows, so journaled records must be written out instead of staying in memory.
   const memoryBytesMax = mayQuarantine ? 0 : options.memoryBytesMax;
@@ -140,8 +141,7 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
     identity.saved(),
   ]);
   // The time that the peers have just reported must survive a crash.
-  if (reachedPeerCount > 0) identity.markAlive();
-  hybridClock.onLeap(() => identity.markAlive());
+  if (reachedPeerCount > 0) identity.saveCounter(hybridClock.highWatermark);
   const keyspaces = new Keyspaces(options.keyspaces);
   const forest = new MerkleForest(partitionCount, keyspaces);
   const trees = identity.shutdownState && decodeShutdownState(identity.shutdownState).trees;
@@ -220,7 +220,6 @@ async function hybridClockOf(
   const clock = new HybridClock(world.clock, resumed);
   for (const { us, leaps } of peerTimes) clock.follow(us, leaps);
   if (start.isAdvanced) clock.advanceTo(wall.nowMs() * COUNTERS_PER_MS);
-  clock.catchUpWith(wall.confirmed.nowMs());
   return {
     hybridClock: clock,
     reachedPeerCount: peerTimes.length,

@@ -24,8 +24,6 @@ const START_MAX = 4_102_444_800_000_000;
 /** Smaller jumps count as elapsed time. Exceeds the amount by which a flush watermark is ahead of the clock. */
 const LEAP_MIN_US = 1_000_000;
 export const LEAPS_MAX = 16;
-/** The nodes' wall clocks may differ by this much, so a smaller lag behind one of them is normal. */
-const LAG_MAX_US = 500_000;
 
 /** A range of counters that the clock skipped without real time passing. */
 export interface Leap {
@@ -135,15 +133,6 @@ export class HybridClock implements Clock {
     ]);
     this.#leaps = this.#isAdvanced ? joinClosest(merged) : merged.slice(-LEAPS_MAX);
     if (!isSame(this.#leaps, known)) for (const callback of this.#leapCallbacks) callback();
-  }
-
-  /**
-   * Removes a lag that an earlier run has left. While a site is cut off, only the wall clock orders its writes after
-   * those of other sites. Call it only at startup, so that a wrong step of the clock changes no order until then.
-   */
-  catchUpWith(wallMs: number): void {
-    const us = Math.min(wallMs * COUNTERS_PER_MS, START_MAX);
-    if (us - this.nowUs() > LAG_MAX_US) this.follow(us, []);
   }
 
   /** Keeps up with a wall clock that a test has advanced. The jump is a leap, however small it is. */

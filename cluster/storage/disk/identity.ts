@@ -36,7 +36,13 @@ import {
   makeActor,
   nextEpoch,
 } from '../../versioning/actor.js';
-import { COUNTER_KEY, type CounterWatermark, decodeWatermark, encodeWatermark } from './counter-watermark.js';
+import {
+  COUNTER_KEY,
+  COUNTER_SAVE_US,
+  type CounterWatermark,
+  decodeWatermark,
+  encodeWatermark,
+} from './counter-watermark.js';
 import { STORAGE_KIND, storageKey } from './layout.js';
 import { readRow, writeRows } from './store-calls.js';
 
@@ -55,8 +61,6 @@ const KEY = {
   quarantine: metaKey('aside'),
 } as const;
 
-/** Interval between saves of the counter. Counters are in µs. */
-const COUNTER_SAVE_US = 5_000_000;
 const QUARANTINE_MOVING = 1;
 const QUARANTINE_MOVED = 2;
 const QUARANTINE_BYTES = 17;
@@ -225,18 +229,19 @@ export class Identity {
     this.#clockState = clockState;
   }
 
+  /** Saves `counter` in the background now, because the accompanying clock state has changed. */
+  saveCounter(counter: number): void {
+    if (!this.#isSavingCounter) this.#writeCounter(counter);
+  }
+
   /** HOT PATH. Records that `counter` was issued, and periodically saves it in the background. */
   noteCounter(counter: number): void {
     if (counter - this.#savedCounter >= COUNTER_SAVE_US && !this.#isSavingCounter) this.#writeCounter(counter);
   }
 
-  /** Writes a heartbeat and the clock state in the background. */
+  /** Writes a heartbeat in the background. */
   markAlive(): void {
-    const rows = [
-      { key: KEY.counter, value: this.#encodeCounter(this.#savedCounter) },
-      { key: KEY.alive, value: u64(this.#world.clock.nowMs()) },
-    ];
-    this.#store.write(rows, false, (error) => {
+    this.#store.write([{ key: KEY.alive, value: u64(this.#world.clock.nowMs()) }], false, (error) => {
       if (error !== undefined) this.#world.log.warn({ reason: error.message }, 'the heartbeat could not be stored');
     });
   }

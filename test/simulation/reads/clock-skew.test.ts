@@ -171,43 +171,35 @@ test('a node that starts first counts its whole downtime, although its fast cloc
   t.is(Math.round((first.node?.hybridClock.ageMs(before) ?? 0) / 1000), 42);
 });
 
-test('the time that a start with a slow clock has missed is made up at the next start', async (t) => {
-  const { machines, pass: advance } = await threeNodes();
-  for (const skewMs of [-HOUR_MS, 0]) {
-    for (const machine of machines) machine.stop(() => undefined);
-    await advance(60_000);
-    for (const machine of machines) {
-      machine.skewMs = skewMs;
-      machine.start();
-      await advance(2_000);
-    }
-    for (const machine of machines) machine.skewMs = 0;
-    await advance(10_000);
-  }
-  for (const { node, nowMs } of machines) t.true(Math.abs((node?.hybridClock.nowMs() ?? 0) - nowMs) < 100);
+test('the time that a node learns at startup survives a crash', async (t) => {
+  const { machines, first, pass: advance } = await threeNodes();
+  const hybridClock = machines[1].node?.hybridClock;
+  first.crash('process');
+  hybridClock?.follow(hybridClock.nowUs() + HOUR_MS * 1000, []);
+  await advance(5_000);
+  first.start();
+  await advance(1_000);
+  const seen = hybridClock?.next() ?? Number.POSITIVE_INFINITY;
+  for (const machine of machines) machine.crash('process');
+  first.start();
+  await advance(1_000);
+  t.true((first.node?.hybridClock.next() ?? 0) > seen);
 });
 
-test('after a crash, a node that starts alone issues counters above those that it has seen', async (t) => {
-  for (const [missesLeap, skewMs] of [
-    [true, 0],
-    [false, -HOUR_MS],
-  ] as const) {
-    const { machines, first, pass: advance } = await threeNodes();
-    const { hybridClock } = machines[1].node ?? {};
-    if (missesLeap) {
-      first.crash('process');
-      hybridClock?.follow(hybridClock.nowUs() + HOUR_MS * 1000, []);
-      await advance(5_000);
-      first.start();
-    }
-    await advance(missesLeap ? 1_000 : 33_000);
-    const seen = hybridClock?.next() ?? Number.POSITIVE_INFINITY;
-    for (const machine of machines) machine.crash('process');
-    first.skewMs = skewMs;
-    first.start();
-    await advance(1_000);
-    t.true((first.node?.hybridClock.next() ?? 0) > seen, `skew ${skewMs}`);
+test('after a crash, a node whose clock was set back issues counters above those of its last writes', async (t) => {
+  const { machines, first, pass: advance } = await threeNodes();
+  const session = first.node?.openSession();
+  const written = { tombstone: false, expiryMs: 0, value: Buffer.from('v') };
+  for (let key = 0; key < 40; key++) {
+    session?.put(session.addressOf(DB, Buffer.from(`${key}`)), new Map(), written, undefined, () => undefined);
+    await advance(100);
   }
+  const last = first.node?.hybridClock.last ?? Number.POSITIVE_INFINITY;
+  for (const machine of machines) machine.crash('process');
+  first.skewMs = -HOUR_MS;
+  first.start();
+  await advance(1_000);
+  t.true((first.node?.hybridClock.next() ?? 0) > last);
 });
 
 test('a node that ignores the clocks of its peers expires keys too early', async (t) => {
