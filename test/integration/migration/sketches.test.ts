@@ -88,7 +88,8 @@ test.serial('a backup is restored within the bulk limit, and a second import com
   t.like(await cartwheel('restore', source.file, '-p', target.port), { code: 0, text: 'keys written: 6\n' });
   await assertEqual(t, source, target);
 
-  await target.client.call('BF.ADD', 'dense', 'another');
+  // The random bits can make an item a false positive, which changes nothing.
+  for (let at = 0; (await target.client.call('BF.ADD', 'dense', `another ${at}`)) === 0;) at++;
   await target.client.call('CMS.INCRBY', 'wide', 'another', 1);
   const again = await cartwheel('import', source.file, '-p', target.port);
   t.regex(again.text, /with the same value: 4\nkeys that differ from the file .*: 2\n/);
