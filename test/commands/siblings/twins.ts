@@ -85,7 +85,10 @@ export class Twins {
       if (line.startsWith('MOVE'))
         await client.run(`SELECT ${target.db}`, `COPY ${key} ${prefix}new DB ${db}`, `SELECT ${db}`);
       if (/\$new|^MOVE/.test(line)) outcome.push(await client.read(`${prefix}new`));
-      return [...outcome, await readKey(client, key, isOnlyHeader)];
+      outcome.push(await readKey(client, key, isOnlyHeader));
+      // Each pass of the sweep visits all collections with concurrent headers, in the process that runs the test.
+      await client.run(`DEL ${key} ${prefix}new`);
+      return outcome;
     });
     return Promise.all(running);
   }
