@@ -389,11 +389,11 @@ export const SHORT_FORMS = {
 
 /** Estimates of the time that a file adds to the long run. Only their ratios matter. The first match applies. */
 const LONG_RUN_WEIGHTS = [
-  [/^simulation\/merging\/bounds$/, 600],
+  [/^(simulation\/merging\/bounds|commands\/siblings\/siblings)$/, 600],
   [/^integration\/(exactly-once|installed)\.long$/, 400],
   [/^integration\/(chaos|elastic|(experiments|publish|rolling-upgrade|sites\/(large|upgrade))\.long)$/, 250],
   [/^simulation\/(merging\/random|sketches\/sketches|server\/(order\/|search\/)?run)$/, 250],
-  [/^commands\/(random|large-key-cost|siblings\/siblings)$/, 250],
+  [/^commands\/(random|large-key-cost)$/, 250],
   [/mutations/, 100],
   [/^(commands|simulation\/sites)\/|\.(long|system)$/, 30],
 ];
