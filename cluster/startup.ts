@@ -140,8 +140,6 @@ export async function loadStartupState(machine: World, disk: Store, options: Nod
     recoverJournal(store, world.log, { partitionCount, memoryBytesMax }),
     identity.saved(),
   ]);
-  // The time that the peers have just reported must survive a crash.
-  if (reachedPeerCount > 0) identity.saveCounter(hybridClock.highWatermark);
   const keyspaces = new Keyspaces(options.keyspaces);
   const forest = new MerkleForest(partitionCount, keyspaces);
   const trees = identity.shutdownState && decodeShutdownState(identity.shutdownState).trees;

@@ -171,19 +171,21 @@ test('a node that starts first counts its whole downtime, although its fast cloc
   t.is(Math.round((first.node?.hybridClock.ageMs(before) ?? 0) / 1000), 42);
 });
 
-test('the time that a node learns at startup survives a crash', async (t) => {
+test('a start with a slow clock that was then corrected does not count as downtime', async (t) => {
   const { machines, first, pass: advance } = await threeNodes();
-  const hybridClock = machines[1].node?.hybridClock;
-  first.crash('process');
-  hybridClock?.follow(hybridClock.nowUs() + HOUR_MS * 1000, []);
-  await advance(5_000);
-  first.start();
+  await advance(6_000);
+  for (const machine of [machines[1], first]) machine.stop(() => undefined);
   await advance(1_000);
-  const seen = hybridClock?.next() ?? Number.POSITIVE_INFINITY;
-  for (const machine of machines) machine.crash('process');
+  first.skewMs = -HOUR_MS;
   first.start();
-  await advance(1_000);
-  t.true((first.node?.hybridClock.next() ?? 0) > seen);
+  await advance(2_000);
+  first.skewMs = 0;
+  await advance(15_000);
+  const before = first.node?.hybridClock.next() ?? 0;
+  for (const machine of [machines[2], first]) machine.crash('process');
+  first.start();
+  await advance(2_000);
+  t.is(Math.round((first.node?.hybridClock.ageMs(before) ?? 0) / 1000), 2);
 });
 
 test('after a crash, a node whose clock was set back issues counters above those of its last writes', async (t) => {
