@@ -214,8 +214,7 @@ async function hybridClockOf(
   const [first] = peerTimes;
   // An advance that this node has missed must not count as downtime.
   const start = { ...startAfter(watermark, wall.nowMs() - wall.advancedMs), isAdvanced: wall.advancedMs > 0 };
-  const resumed = first === undefined ? start : { ...start, floor: watermark.counter, atUs: first.us };
-  const clock = new HybridClock(world.clock, resumed);
+  const clock = new HybridClock(world.clock, first === undefined ? start : { ...start, atUs: first.us });
   for (const { us, leaps } of peerTimes) clock.follow(us, leaps);
   if (start.isAdvanced) clock.advanceTo(wall.nowMs() * COUNTERS_PER_MS);
   return {

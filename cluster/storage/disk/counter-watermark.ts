@@ -19,13 +19,6 @@ const WALL_AT = 8;
 const LEAPS_AT = 16;
 const LEAP_BYTES = 16;
 
-/** Interval between saves while the node issues counters, which are in µs. */
-export const COUNTER_SAVE_US = 5_000_000;
-/** How far its counters can be beyond the row, allowing for a slow save. */
-const UNSAVED_US_MAX = 2 * COUNTER_SAVE_US;
-/** Rounding can put the saved wall time this far ahead of the system clock. */
-const RESOLUTION_MS = 3;
-
 export interface CounterWatermark {
   readonly counter: number;
   readonly wallMs: number | undefined;
@@ -55,14 +48,10 @@ export async function loadCounters(store: Store): Promise<CounterWatermark> {
 }
 
 /**
- * Returns where the hybrid clock resumes: the saved counter plus the elapsed wall time. The error of a fast clock counts
- * as elapsed, because the clock may have been corrected meanwhile, and too short a downtime brings deleted keys back.
- * If the wall clock went backwards, the counters that may be unsaved are skipped in a leap.
- *
- * A lag behind the wall clock remains: a leap that removed it would hide the downtime of a restored copy.
+ * Returns where the hybrid clock resumes: the saved counter plus the elapsed wall time, or plus zero if the wall clock
+ * went backwards.
  */
 export function startAfter({ counter, wallMs, leaps }: CounterWatermark, nowMs: number): ClockStart {
   if (wallMs === undefined) return { floor: counter, atUs: nowMs * COUNTERS_PER_MS, leaps };
-  if (nowMs < wallMs - RESOLUTION_MS) return { floor: counter + UNSAVED_US_MAX, atUs: counter, leaps };
   return { floor: counter, atUs: counter + Math.max(0, nowMs - wallMs) * COUNTERS_PER_MS, leaps };
 }

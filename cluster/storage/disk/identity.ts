@@ -36,13 +36,7 @@ import {
   makeActor,
   nextEpoch,
 } from '../../versioning/actor.js';
-import {
-  COUNTER_KEY,
-  COUNTER_SAVE_US,
-  type CounterWatermark,
-  decodeWatermark,
-  encodeWatermark,
-} from './counter-watermark.js';
+import { COUNTER_KEY, type CounterWatermark, decodeWatermark, encodeWatermark } from './counter-watermark.js';
 import { STORAGE_KIND, storageKey } from './layout.js';
 import { readRow, writeRows } from './store-calls.js';
 
@@ -61,6 +55,8 @@ const KEY = {
   quarantine: metaKey('aside'),
 } as const;
 
+/** Interval between saves of the counter. Counters are in µs. */
+const COUNTER_SAVE_US = 5_000_000;
 const QUARANTINE_MOVING = 1;
 const QUARANTINE_MOVED = 2;
 const QUARANTINE_BYTES = 17;

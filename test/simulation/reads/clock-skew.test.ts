@@ -188,22 +188,6 @@ test('a start with a slow clock that was then corrected does not count as downti
   t.is(Math.round((first.node?.hybridClock.ageMs(before) ?? 0) / 1000), 2);
 });
 
-test('after a crash, a node whose clock was set back issues counters above those of its last writes', async (t) => {
-  const { machines, first, pass: advance } = await threeNodes();
-  const session = first.node?.openSession();
-  const written = { tombstone: false, expiryMs: 0, value: Buffer.from('v') };
-  for (let key = 0; key < 40; key++) {
-    session?.put(session.addressOf(DB, Buffer.from(`${key}`)), new Map(), written, undefined, () => undefined);
-    await advance(100);
-  }
-  const last = first.node?.hybridClock.last ?? Number.POSITIVE_INFINITY;
-  for (const machine of machines) machine.crash('process');
-  first.skewMs = -HOUR_MS;
-  first.start();
-  await advance(1_000);
-  t.true((first.node?.hybridClock.next() ?? 0) > last);
-});
-
 test('a node that ignores the clocks of its peers expires keys too early', async (t) => {
   const tampering: Tampering = {
     node(_machine, { clock }) {

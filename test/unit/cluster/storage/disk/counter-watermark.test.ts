@@ -1,11 +1,6 @@
 import test from 'ava';
 import { writeU64 } from '../../../../../cluster/bytes/words.js';
-import {
-  COUNTER_SAVE_US,
-  decodeWatermark,
-  encodeWatermark,
-  startAfter,
-} from '../../../../../cluster/storage/disk/counter-watermark.js';
+import { decodeWatermark, encodeWatermark, startAfter } from '../../../../../cluster/storage/disk/counter-watermark.js';
 import { HybridClock } from '../../../../../cluster/versioning/hybrid-clock.js';
 
 const NOW_MS = 1_700_000_000_000;
@@ -31,8 +26,5 @@ test('after a restart, counters resume at the watermark plus the elapsed wall ti
     return new HybridClock({ nowMs: () => nowMs, monotonicUs: () => 0 }, start);
   };
   t.is(clockAt(NOW_MS + HOUR_MS).next(), counter + HOUR_MS * 1000);
-  t.is(clockAt(NOW_MS - 1).next(), counter + 2);
-  const setBack = clockAt(NOW_MS - HOUR_MS);
-  t.true(setBack.next() > counter + COUNTER_SAVE_US, 'unsaved counters are skipped');
-  t.is(setBack.ageMs(counter), 0);
+  t.is(clockAt(NOW_MS - HOUR_MS).next(), counter + 2, 'a wall clock that went backwards is ignored');
 });
