@@ -5,6 +5,7 @@
  */
 
 import { barChart, type Chart } from '../harness/chart.js';
+import { progress } from '../harness/script.js';
 import { textTable } from '../harness/text-table.js';
 import { measureTimes } from './measured-times.js';
 import type { Plan } from './plan.js';
@@ -33,8 +34,11 @@ export async function sinfonia({ seconds }: Plan): Promise<Result> {
   const load = { seed: 1, nodes: NODES, clients: CLIENTS, measured: MEASURED_PER_SECOND * seconds, times, keys: KEYS };
   const rows: Row[] = [];
   for (const leaders of LEADER_COUNTS) {
-    const random = await simulateLoad({ ...load, leaders, areSameLeaders: false });
-    rows.push({ leaders, random, same: await simulateLoad({ ...load, leaders, areSameLeaders: true }) });
+    const simulate = (areSameLeaders: boolean): Promise<SimulatedOutcome> => {
+      progress(`${areSameLeaders ? 'fixed' : 'random'} leaders, ${leaders} per transaction`);
+      return simulateLoad({ ...load, leaders, areSameLeaders });
+    };
+    rows.push({ leaders, random: await simulate(false), same: await simulate(true) });
   }
   const failed = rows.reduce((sum, { random, same }) => sum + random.failed + same.failed, 0);
   const violations = failed === 0 ? [] : [`${failed} transactions failed although no faults were injected`];
