@@ -11,7 +11,7 @@ const TICK_MS = 0.5;
 export function startMetronome(tick: () => void): () => Promise<unknown> {
   const worker = new Worker(new URL(import.meta.url));
   worker.on('message', tick);
-  return () => worker.terminate();
+  return () => worker.off('message', tick).terminate();
 }
 
 if (!isMainThread && parentPort !== null) {
