@@ -44,7 +44,7 @@ function flipBit(node: NodeProcess, corruptValue: string): void {
     const bytes = readFileSync(join(dir, file));
     // Compression may split a value, so look for any part of it.
     const at = Math.max(...[10, 40, 70].map((from) => bytes.indexOf(corruptValue.slice(from, from + 16))));
-    // Without truncation, during which a running node would find all values damaged.
+    // Write in place: a running node would find all values of a truncated file damaged.
     if (at >= 0) writeFileSync(join(dir, file), bytes.with(at, bytes[at] ^ 1), { flag: 'r+' });
   }
 }

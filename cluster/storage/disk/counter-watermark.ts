@@ -49,7 +49,9 @@ export async function loadCounters(store: Store): Promise<CounterWatermark> {
 
 /**
  * Returns where the hybrid clock resumes: the saved counter plus the elapsed wall time, or plus zero if the wall clock
- * went backwards.
+ * went backwards. The error of a fast clock counts as elapsed, because too short a downtime brings deleted keys back.
+ *
+ * A lag behind the wall clock remains: a leap that removed it would hide the downtime of a restored copy.
  */
 export function startAfter({ counter, wallMs, leaps }: CounterWatermark, nowMs: number): ClockStart {
   if (wallMs === undefined) return { floor: counter, atUs: nowMs * COUNTERS_PER_MS, leaps };

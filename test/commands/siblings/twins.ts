@@ -86,7 +86,7 @@ export class Twins {
         await client.run(`SELECT ${target.db}`, `COPY ${key} ${prefix}new DB ${db}`, `SELECT ${db}`);
       if (/\$new|^MOVE/.test(line)) outcome.push(await client.read(`${prefix}new`));
       outcome.push(await readKey(client, key, isOnlyHeader));
-      // Each pass of the sweep visits all collections with concurrent headers, in the process that runs the test.
+      // Leftover keys would slow the test down: each sweep visits all collections with concurrent headers.
       await client.run(`DEL ${key} ${prefix}new`);
       return outcome;
     });
