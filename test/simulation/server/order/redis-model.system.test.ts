@@ -11,11 +11,13 @@ import { Instant } from './instant.js';
 import { type Data, ModelDatabase, type Words } from './model-database.js';
 import type { Operation } from './operation.js';
 import { commandsFrom, EXPIRING, MEMBERS, randomCommands } from './random-commands.js';
-import { normalized, run } from './redis-model.js';
+import { MISSING, normalized, run } from './redis-model.js';
 
 const KEYS = ['one', 'two', 'three'];
 const COMMANDS_PER_ROUND = 50;
 const TTL_MS_MAX = 8;
+/** The position of the first field in `HPTTL key FIELDS count field…`. */
+const FIELDS_AT = 4;
 
 async function startRedis(t: ExecutionContext): Promise<Redis> {
   t.timeout(TEST_TIMEOUT_MS);
@@ -53,7 +55,11 @@ test('the model explains the replies of Redis while keys and fields expire', asy
   // Some commands of Redis find a field that has expired, unless a read has removed it.
   const callOnHash = async (words: Words) => {
     const replies = await Promise.all([['MULTI'], ['HMGET', words[1], ...MEMBERS], words, ['EXEC']].map(call));
-    return itemsOf(replies.at(-1))[1];
+    const [values, reply] = itemsOf(replies.at(-1));
+    if (words[0] !== 'HPTTL') return reply;
+    // In the last millisecond of a field, Redis's `HPTTL` calls it missing, while other commands still find it.
+    const exists = (field: string) => itemsOf(values)[MEMBERS.indexOf(field)] !== null;
+    return itemsOf(reply).map((ttl, at) => (ttl === MISSING && exists(words[FIELDS_AT + at]) ? 0 : ttl));
   };
   // Before version 8.4, Redis lacks some of the commands.
   const known = String(await call(['COMMAND', 'LIST']))

@@ -16,7 +16,8 @@ export const TTL_UNIT_S = 10_000;
 /** The only payload of `RESTORE` that the model knows. Its checksum happens to be ASCII. */
 export const DUMP = { value: 'restored1876', payload: '\0\frestored1876\t\0]#>BqJ#}' };
 
-const [NO_DEADLINE, MISSING] = [-1, -2];
+const NO_DEADLINE = -1;
+export const MISSING = -2;
 
 /** Returns the reply in the form of `normalized`. See `Handler` for `replied`. */
 export function run(db: ModelDatabase, [name, key, ...args]: Words, replied?: unknown): unknown {
