@@ -15,6 +15,7 @@ const JOBS = 40;
 const BACKLOG_MAX = 40;
 const POLL_MS = 20;
 const JOB_MS = 20;
+const RETRY_MS = 1000;
 /** Lock duration after which another worker takes over the job of a disconnected worker. */
 const SHORT_LOCK_MS = 10_000;
 /** A lock duration longer than any test, for workers that should never be disconnected. */
@@ -59,14 +60,12 @@ test.serial(
     await jobs.waitForMore();
     await cluster.revive(2);
     await jobs.end();
-    const repeated = jobs.repeated();
-    t.log(`${repeated.length} jobs ran twice`);
-    const hasLostLink = (run: ClientEvent): boolean =>
-      jobs.errors.some(({ port, atMs }) => port === run.port && atMs > run.atMs);
-    t.deepEqual(
-      repeated.filter((run) => !hasLostLink(run)),
-      [],
-    );
+    t.log(`${jobs.repeated().length} jobs ran twice`);
+    // The disconnected worker's run may be the later one: BullMQ starts a fetched job only when its next fetch returns.
+    await waitUntil('no job has two runs without an error', READY_MS, () => {
+      const unexplained = jobs.repeatedWithoutError();
+      return unexplained.length === 0 || JSON.stringify(unexplained);
+    });
     // If the node is down for longer than the lock duration, its worker finds that another worker has taken over its
     // job.
     const isExpected = ({ what, port }: ClientEvent): boolean =>
@@ -97,6 +96,7 @@ class Jobs {
   readonly #runs = new Map<string, ClientEvent[]>();
   readonly #adding: Promise<unknown>;
   #isOver = false;
+  #isClosed = false;
 
   constructor(t: ExecutionContext, name: string, lockMsAt: (node: NodeProcess) => number) {
     t.timeout(NEVER_MS);
@@ -107,6 +107,7 @@ class Jobs {
     this.#adding = Promise.all(this.#queues.map((queue) => this.#add(queue)));
     t.teardown(async () => {
       this.#isOver = true;
+      this.#isClosed = true;
       await this.#adding;
       await Promise.all(this.#queues.map((queue) => queue.close()));
     });
@@ -119,7 +120,9 @@ class Jobs {
       this.#runs.set(name, [...(this.#runs.get(name) ?? []), { what: name, port, atMs: performance.now() }]);
       return pause(JOB_MS);
     };
-    const connection = { port, maxRetriesPerRequest: null };
+    // BullMQ reopens a connection that is closed while its node is down. Endless retries would keep this process alive.
+    const retryStrategy = (): number | null => (this.#isClosed ? null : RETRY_MS);
+    const connection = { port, maxRetriesPerRequest: null, retryStrategy };
     const settings = {
       connection,
       concurrency: 5,
@@ -161,6 +164,13 @@ class Jobs {
   /** Returns the runs that were followed by another run of the same job. */
   repeated(): ClientEvent[] {
     return [...this.#runs.values()].flatMap((runs) => runs.slice(0, -1));
+  }
+
+  /** Returns the runs of each job that ran more than once on workers that reported no error afterwards. */
+  repeatedWithoutError(): ClientEvent[][] {
+    const precedesError = (run: ClientEvent): boolean =>
+      this.errors.some(({ port, atMs }) => port === run.port && atMs > run.atMs);
+    return [...this.#runs.values()].filter((runs) => runs.filter((run) => !precedesError(run)).length > 1);
   }
 
   async #add(queue: Queue): Promise<void> {
