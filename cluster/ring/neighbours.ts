@@ -42,6 +42,7 @@ export class Neighbours {
   readonly #weights: readonly number[];
   readonly #zones: Int32Array;
   readonly #hosts: Int32Array;
+  readonly #partitionCount: number;
   /** The number of lists that have each node in their head. */
   readonly #loads: number[];
   readonly #runs: Run[] = [];
@@ -55,6 +56,7 @@ export class Neighbours {
     this.#weights = cycle.map(({ weight }) => weight);
     this.#zones = numbered(cycle.map(({ zone }) => zone));
     this.#hosts = numbered(cycle.map(({ host }) => host));
+    this.#partitionCount = owners.length;
     // In hash order, few partitions change sides when their owner gains or loses others.
     const shuffled = [...owners.keys()].sort((a, b) => Math.imul(a, HASH_MULTIPLIER) - Math.imul(b, HASH_MULTIPLIER));
     const owned = cycle.map((): number[] => []);
@@ -88,11 +90,11 @@ export class Neighbours {
       run.head.push(node);
       this.#loads[node] += run.partitions.length;
     }
-    const level =
-      (length * this.#runs.reduce((sum, { partitions }) => sum + partitions.length, 0)) / sumOf(this.#weights);
+    const level = (length * this.#partitionCount) / sumOf(this.#weights);
     for (let pass = 0; pass < BALANCING_PASSES_MAX; pass++) {
-      if (!this.#loads.some((_, node) => this.#deviates(node, level, length)) || !this.#balance(length)) return;
+      if (!this.#loads.some((_, node) => this.#deviates(node, level, length)) || !this.#balance(length)) break;
     }
+    this.#fillHeavyNodes(length);
   }
 
   /** The nearest of the nodes that add the most to the list. */
@@ -132,6 +134,49 @@ export class Neighbours {
       }
     }
     return this.#runs.length > runCount;
+  }
+
+  /**
+   * A node whose share is most of the partitions is already in most of the lists that end with a lighter node, so
+   * `#balance` cannot fill it. It then takes an earlier position in a list that lacks it.
+   */
+  #fillHeavyNodes(length: number): void {
+    const shares = cappedShares(this.#weights, length, this.#partitionCount);
+    const surplus = (node: number): number => this.#loads[node] - shares[node];
+    const toleranceOf = (node: number): number => Math.max(length, TOLERANCE * shares[node]);
+    for (const [heavy, share] of shares.entries()) {
+      if (share <= this.#partitionCount / 2) continue;
+      const lacking = this.#runs.filter(({ head }) => !head.includes(heavy));
+      for (const donor of [...this.#runs]) {
+        const light = donor.head[length - 1];
+        if (this.#weights[light] >= this.#weights[heavy] || surplus(light) <= toleranceOf(light)) continue;
+        for (const taker of lacking) {
+          const sizes = [donor.partitions.length, taker.partitions.length];
+          const count = Math.floor(Math.min(...sizes, surplus(light), -surplus(heavy)));
+          if (count >= 1) this.#exchange(donor, taker, heavy, count);
+        }
+      }
+    }
+  }
+
+  /**
+   * Swaps `heavy` in `count` lists of `donor` with the same position of `taker`, which keeps the loads of all shorter
+   * prefixes. The donor's lists then end with `heavy`. Does nothing if a position would add fewer zones or hosts.
+   */
+  #exchange(donor: Run, taker: Run, heavy: number, count: number): void {
+    const [at, last] = [donor.head.indexOf(heavy), donor.head.length - 1];
+    if (at < 1) return;
+    const changes = [
+      { run: donor, head: donor.head.with(at, taker.head[at]).with(last, heavy) },
+      { run: taker, head: taker.head.with(at, heavy) },
+    ];
+    const novelties = (head: readonly number[]): string => head.map((node, k) => this.#novelty(head, k, node)).join();
+    if (changes.some(({ run, head }) => novelties(head) !== novelties(run.head))) return;
+    for (const { run, head } of changes) {
+      this.#runs.push({ partitions: run.partitions.splice(0, count), side: run.side, head });
+    }
+    this.#loads[donor.head[last]] -= count;
+    this.#loads[heavy] += count;
   }
 
   #choiceOf(run: Run, last: number): Choice {
@@ -174,6 +219,17 @@ export class Neighbours {
     const distance = step % 2 === 1 ? (side * (step + 1)) / 2 : (-side * step) / 2;
     return (head[0] + distance + this.#loads.length) % this.#loads.length;
   }
+}
+
+/** Divides `copies` of each partition by weight, except that no node can have a partition twice. */
+function cappedShares(weights: readonly number[], copies: number, partitionCount: number): number[] {
+  let [left, weightLeft] = [copies, sumOf(weights)];
+  for (const weight of weights.toSorted((a, b) => b - a)) {
+    if (left * weight <= weightLeft) break;
+    left -= 1;
+    weightLeft -= weight;
+  }
+  return weights.map((weight) => partitionCount * Math.min(1, (left * weight) / weightLeft));
 }
 
 function sumOf(numbers: readonly number[]): number {
