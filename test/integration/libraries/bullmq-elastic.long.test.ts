@@ -56,6 +56,7 @@ test.serial(
   async (t) => {
     const jobs = new Jobs(t, 'kill', () => SHORT_LOCK_MS);
     await jobs.waitForMore();
+    const killedAtMs = performance.now();
     await cluster.node(2).kill();
     await jobs.waitForMore();
     await cluster.revive(2);
@@ -63,7 +64,7 @@ test.serial(
     t.log(`${jobs.repeated().length} jobs ran twice`);
     // The disconnected worker's run may be the later one: BullMQ starts a fetched job only when its next fetch returns.
     await waitUntil('no job has two runs without an error', READY_MS, () => {
-      const unexplained = jobs.repeatedWithoutError();
+      const unexplained = jobs.repeatedWithoutError(killedAtMs);
       return unexplained.length === 0 || JSON.stringify(unexplained);
     });
     // If the node is down for longer than the lock duration, its worker finds that another worker has taken over its
@@ -166,11 +167,13 @@ class Jobs {
     return [...this.#runs.values()].flatMap((runs) => runs.slice(0, -1));
   }
 
-  /** Returns the runs of each job that ran more than once on workers that reported no error afterwards. */
-  repeatedWithoutError(): ClientEvent[][] {
+  /** Returns the runs of each job that ran twice before the fault, or twice without a later error of the worker. */
+  repeatedWithoutError(faultAtMs: number): ClientEvent[][] {
     const precedesError = (run: ClientEvent): boolean =>
       this.errors.some(({ port, atMs }) => port === run.port && atMs > run.atMs);
-    return [...this.#runs.values()].filter((runs) => runs.filter((run) => !precedesError(run)).length > 1);
+    return [...this.#runs.values()].filter(
+      (runs) => runs[1]?.atMs < faultAtMs || runs.filter((run) => !precedesError(run)).length > 1,
+    );
   }
 
   async #add(queue: Queue): Promise<void> {
