@@ -18,6 +18,8 @@ const BALANCED_POSITIONS = 7;
 const BALANCING_PASSES_MAX = 6;
 /** A node may deviate from its share by this fraction, because each correction adds a replica set. */
 const TOLERANCE = 0.04;
+/** Larger, because an exchange also adds replica sets to keyspaces with a lower N, which gain nothing from it. */
+const EXCHANGE_TOLERANCE = 0.1;
 /** Differs from the multiplier of shares, so that a share covers both halves of an owner's partitions. */
 const HASH_MULTIPLIER = 0x85ebca6b;
 
@@ -137,23 +139,24 @@ export class Neighbours {
   }
 
   /**
-   * A node whose share is most of the partitions is already in most of the lists that end with a lighter node, so
+   * A node with a large share of the partitions may already be in all the lists that end with a lighter node, so
    * `#balance` cannot fill it. It then takes an earlier position in a list that lacks it.
    */
   #fillHeavyNodes(length: number): void {
     const shares = cappedShares(this.#weights, length, this.#partitionCount);
     const surplus = (node: number): number => this.#loads[node] - shares[node];
-    const toleranceOf = (node: number): number => Math.max(length, TOLERANCE * shares[node]);
+    const isOverfull = (node: number): boolean => surplus(node) > Math.max(length, EXCHANGE_TOLERANCE * shares[node]);
     for (const [heavy, share] of shares.entries()) {
-      if (share <= this.#partitionCount / 2) continue;
-      const lacking = this.#runs.filter(({ head }) => !head.includes(heavy));
-      for (const donor of [...this.#runs]) {
+      if (share <= this.#partitionCount / 4) continue;
+      const lacking = this.#runs.filter(({ partitions, head }) => partitions.length > 0 && !head.includes(heavy));
+      for (const donor of this.#runs.filter(({ head }) => head.indexOf(heavy) >= 1)) {
         const light = donor.head[length - 1];
-        if (this.#weights[light] >= this.#weights[heavy] || surplus(light) <= toleranceOf(light)) continue;
+        if (this.#weights[light] >= this.#weights[heavy]) continue;
         for (const taker of lacking) {
-          const sizes = [donor.partitions.length, taker.partitions.length];
-          const count = Math.floor(Math.min(...sizes, surplus(light), -surplus(heavy)));
-          if (count >= 1) this.#exchange(donor, taker, heavy, count);
+          const wanted = Math.floor(Math.min(donor.partitions.length, surplus(light), -surplus(heavy)));
+          if (wanted < 1 || !isOverfull(light)) break;
+          const count = Math.min(wanted, taker.partitions.length);
+          if (count > 0) this.#exchange(donor, taker, heavy, count);
         }
       }
     }
@@ -165,7 +168,6 @@ export class Neighbours {
    */
   #exchange(donor: Run, taker: Run, heavy: number, count: number): void {
     const [at, last] = [donor.head.indexOf(heavy), donor.head.length - 1];
-    if (at < 1) return;
     const changes = [
       { run: donor, head: donor.head.with(at, taker.head[at]).with(last, heavy) },
       { run: taker, head: taker.head.with(at, heavy) },

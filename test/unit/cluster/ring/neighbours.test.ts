@@ -108,10 +108,11 @@ test('stored data follows the weights, for any N', async (t) => {
     const held = tokensOf(primariesOf(ringOf(nodes), n).flat(), nodes);
     return held.every((count, k) => count <= 1.1 * fair[k] + n);
   });
-  // In these, the heavier nodes must be in every list.
+  // These need exchanges at earlier positions.
   const examples: [number[], number][] = [
     [[2, 1, 2, 1], 3],
     [[3, 3, 3, 1, 1, 3, 1], 5],
+    [[3, 1, 3, 1, 3, 1, 1, 2, 1, 1, 1, 3, 3, 1], 3],
   ];
   await t.notThrowsAsync(fc.assert(holds, { ...RUNS, examples }));
 });
@@ -183,5 +184,5 @@ test('the preference lists of a membership history never change', (t) => {
     ring = ringOf(members, ring);
     hash.update(primariesOf(ring, members.length).join('\n'));
   }
-  t.is(hash.digest('hex'), 'cf1c12f5746f93fffccb9e30e5118fc5595115a8');
+  t.is(hash.digest('hex'), 'efbed374dd60878f7afcaf19b77103e5b2476426');
 });
