@@ -25,7 +25,7 @@ export const SHORT_FORMS = {
   ],
   'integration/cart': [],
   'integration/chaos': [],
-  'integration/console/changes': ['JSON paths select exactly one value, *'],
+  'integration/console/changes': [],
   'integration/console/port': ['bad requests get an error message and leave the *'],
   'integration/corrupt-tables': [],
   'integration/deploy/pre-stop': ['the denial of an expired token is reported as *'],
@@ -73,7 +73,7 @@ export const SHORT_FORMS = {
   'integration/routing-client/package': ['without ioredis, *'],
   'integration/routing-client/state': [],
   'integration/secret-rotation': [],
-  'integration/sentinel/failover': ['after a crash, `+switch-master` *'],
+  'integration/sentinel/failover': [],
   'integration/sites/emptied-site': [],
   'integration/status': [],
   'integration/strict': [],
@@ -153,7 +153,6 @@ export const SHORT_FORMS = {
   'simulation/server/cost/cost': [
     'every command and subcommand has a case, *',
     'every command that takes any number of arguments *',
-    'no command costs too much with a hundred times arguments',
   ],
   'simulation/server/delayed-ttls': [],
   'simulation/server/emptied-collections': [],
@@ -244,6 +243,7 @@ export const SHORT_FORMS = {
     'the memory of a packed queue depends only on its *',
     'PackedMap behaves like a Map',
   ],
+  'unit/cluster/collections/scores/score-index': ['score keys sort *', 'the build of an index *', 'leftover blocks *'],
   'unit/cluster/repair/rebalance/rebalancer': [
     'a joining node receives each row once, and the *',
     'empty partitions move too',
