@@ -18,7 +18,7 @@ const BALANCED_POSITIONS = 7;
 const BALANCING_PASSES_MAX = 6;
 /** A node may deviate from its share by this fraction, because each correction adds a replica set. */
 const TOLERANCE = 0.04;
-/** Larger, because an exchange also adds replica sets to keyspaces with a lower N, which gain nothing from it. */
+/** Exceeds `TOLERANCE`, because an exchange also adds replica sets to keyspaces with a lower N, for no gain. */
 const EXCHANGE_TOLERANCE = 0.1;
 /** Differs from the multiplier of shares, so that a share covers both halves of an owner's partitions. */
 const HASH_MULTIPLIER = 0x85ebca6b;
@@ -164,7 +164,7 @@ export class Neighbours {
 
   /**
    * Swaps `heavy` in `count` lists of `donor` with the same position of `taker`, which keeps the loads of all shorter
-   * prefixes. The donor's lists then end with `heavy`. Does nothing if a position would add fewer zones or hosts.
+   * prefixes. The donor's lists then end with `heavy`. Does nothing if that would change any `#novelty`.
    */
   #exchange(donor: Run, taker: Run, heavy: number, count: number): void {
     const [at, last] = [donor.head.indexOf(heavy), donor.head.length - 1];
