@@ -193,6 +193,8 @@ test.serial('ioredis: clients blocked on different nodes are served in arrival o
       const count = await countWaiting();
       return count === waiting.length || `only ${count}`;
     });
+    // A node's clock can lag by a message's delay. Writes carry this node's time to the leaders of their keys.
+    await Promise.all(Array.from({ length: 40 }, (_, key) => watchers[index].incr(`tick:${key}`)));
   }
   await watchers[0]?.rpush('jobs', ...waiting.keys());
   t.deepEqual(
