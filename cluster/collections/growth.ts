@@ -24,7 +24,7 @@ import type { Collection, CollectionType, Element } from '../versioning/collecti
 import { encodeReplacing, hasHistory } from '../versioning/encoded.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import type { BaseElement } from '../versioning/merging/base.js';
-import { isMarker } from '../versioning/merging/entries.js';
+import { type Entry, isMarker } from '../versioning/merging/entries.js';
 import type { HiddenRows } from '../versioning/merging/revision.js';
 import type { Dot, VersionVector } from '../versioning/object.js';
 import { hasSeen, joinClocks } from '../versioning/object.js';
@@ -86,6 +86,8 @@ export interface Growing {
   readonly hasEntries: boolean;
   /** The elements that are more than one assignment, including absent ones. Their rows commit with the header. */
   readonly withEntries: readonly BaseElement[];
+  /** The old entries that the header's base keeps, by element name (`overwritten-elements.ts`). */
+  readonly overwritten: ReadonlyMap<string, readonly Entry[]>;
   /** What the deletion of an earlier large collection hides. While it awaits rows, `keyClock` must hide no others. */
   readonly removed: HiddenRows | undefined;
   /** Maximum rows that a replica can store atomically with the header. */
@@ -136,10 +138,8 @@ export class Growth {
     });
     const merged = new Set(overRows.map(({ element }) => element));
     const plain = kept.filter((element) => !merged.has(element));
-    const keptDots = [
-      ...kept,
-      ...growing.withEntries.flatMap(({ entries }) => entries.filter((entry) => !isMarker(entry))),
-    ];
+    const entries = [...growing.withEntries.map((each) => each.entries), ...growing.overwritten.values()].flat();
+    const keptDots = [...kept, ...entries.filter((entry) => !isMarker(entry))];
     const staged = { actor: stagingActor(dot.actor, growing.hiddenBefore), counter: dot.counter };
     const hidden = new Map(hiddenExcept(superseded, keptDots)).set(staged.actor, staged.counter - 1);
     const keptNames = new Set([...kept.map(({ name }) => name), ...special]);

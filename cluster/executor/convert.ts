@@ -7,8 +7,10 @@ import { type Growing, type Grown, Growth } from '../collections/growth.js';
 import { joinedRows } from '../collections/joined-rows.js';
 import { keyStateOf } from '../collections/key-state.js';
 import type { OneRow } from '../collections/one-row.js';
+import { overwrittenEntries } from '../collections/overwritten-elements.js';
 import { isInFlight } from '../collections/row-removal.js';
 import type { Failure } from '../failure.js';
+import { endOfTick } from '../ports/timers.js';
 import { unreachableQuorum } from '../quorum/key-placement.js';
 import { beforeWriting } from '../quorum/outcome.js';
 import type { SiteView } from '../quorum/site-view.js';
@@ -48,26 +50,36 @@ export async function convert(batch: Batch, slot: Slot, rowsWithHeaderMax: numbe
   const type = live.type.name;
   assert(type !== undefined, 'only collections can be converted to many rows');
   const dot = slot.nextDot();
-  const revised = reviseCollection(held.stored, loggedWrite(type, held, log), slot.revision(dot, held.nowMs));
-  const before = keyStateOf(quorum, address, key.object, slot.nowMs).newest;
+  const revision = slot.revision(dot, held.nowMs);
+  const revised = reviseCollection(held.stored, loggedWrite(type, held, log), revision);
+  const before = keyStateOf(quorum, address, key.object, slot.nowMs);
   // Strict keys get new dots: their replicas store only committed values, and have no concurrent writes to merge.
   const merges = batch.strict === undefined;
   const source = slot.leaderRows ?? large.localRows(address);
-  const { replaced } = revised.history;
+  const { history } = revised;
+  const { replaced } = history;
+  const pause = (): Promise<void> => {
+    batch.keepAlive();
+    return endOfTick(quorum.world.timers);
+  };
+  const overwritten: Growing['overwritten'] = merges
+    ? await overwrittenEntries({ type, before, history, revision, elements: live.each() }, pause)
+    : new Map();
   const growing: Growing = {
     address,
     type,
     clock: revised.clock,
-    committed: merges && before?.kind === COLLECTION ? collectionClock(before.value) : NO_MARKS,
+    committed: merges && before.newest?.kind === COLLECTION ? collectionClock(before.newest.value) : NO_MARKS,
     // An earlier write of the batch may have truncated the clock that was read from the replicas.
     keyClock: key.object === null ? slot.keyClock : joinClocks(slot.keyClock, clockIn(key.object)),
-    born: revised.history.born,
+    born: history.born,
     isStrict: !merges,
     hiddenBefore: hiddenBy(key.object, slot.nowMs) ?? NO_MARKS,
     elements: () => live.each(),
     deferred: live.deferred ?? [],
     hasEntries: rowOf(type).carriesEntries,
-    withEntries: merges ? elementsWithEntries(type, live, revised) : [],
+    withEntries: merges ? elementsWithEntries(type, live, revised, overwritten) : [],
+    overwritten,
     removed: replaced && removedRowsOf(quorum.site, slot, replaced),
     rowsWithHeaderMax,
   };
@@ -109,21 +121,24 @@ function elementsWithEntries(
   type: CollectionType,
   live: OneRow,
   { history: { elements } }: RevisedCollection,
+  overwritten: Growing['overwritten'],
 ): BaseElement[] {
   if (elements === undefined || elements.size === 0) return [];
   const visible = new Map<string, Element>();
   for (const element of live.each()) if (elements.has(element.name)) visible.set(element.name, element);
-  return Array.from(elements, ([name, history]) => baseElement(name, entriesOf(type, visible.get(name), history)));
+  return Array.from(elements, ([name, history]) =>
+    baseElement(name, entriesOf(type, visible.get(name), history), overwritten.get(name)),
+  );
 }
 
-function baseElement(name: string, entries: readonly Entry[]): BaseElement {
-  return { name, entries, seen: clockWith(NO_MARKS, entries) };
+function baseElement(name: string, entries: readonly Entry[], removed: readonly Entry[] = []): BaseElement {
+  return { name, entries, seen: clockWith(NO_MARKS, [...entries, ...removed]) };
 }
 
 /** The base leaves out the batch's own writes, which may be millions, and which no other version can hold. */
 function headerOf(
   slot: Slot,
-  { type, withEntries }: Growing,
+  { type, withEntries, overwritten }: Growing,
   { header, kept }: Grown,
   revised: RevisedCollection,
   merges: boolean,
@@ -132,7 +147,10 @@ function headerOf(
   if (!merges || dot.counter < settled) return grownHeader(header, revised, undefined, dot);
   const { object, actor } = slot.key;
   const clock = new Map(revised.clock).set(dot.actor, object === null ? 0 : clockCounter(object, actor));
-  const bytes = encodeBase(type, clock, kept, withEntries);
+  const bytes = encodeBase(type, clock, kept, [
+    ...withEntries.filter(({ name }) => !overwritten.has(name)),
+    ...Array.from(overwritten, ([name, entries]) => baseElement(name, entries)),
+  ]);
   return grownHeader(header, revised, { at: dot.counter, kind: 'converted', bytes }, dot);
 }
 

@@ -34,6 +34,8 @@ export interface TypeRow<Name extends string = string> extends ValueRules {
    * siblings are its entries.
    */
   readonly carriesEntries: boolean;
+  /** Whether elements vanish only together with their key. */
+  readonly hasLastingElements: boolean;
   /** Needs `carriesEntries`. */
   readonly hasElementTtls: boolean;
   /** Whether a small collection stores its elements in the order of their names. */

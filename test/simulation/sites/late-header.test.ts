@@ -4,7 +4,7 @@ import { SWEEP_PERIOD_MS } from '../../../cluster/repair/tombstones/limits.js';
 import { isElement } from '../../../cluster/ring/address.js';
 import { sampledVariants } from '../../run-mode.js';
 import { TEST_TIMEOUT_MS } from '../fixtures/test-timeout.js';
-import { caughtUp, holdBack, LOGGED, linkedSites, SINGLE, send } from './linked-sites.js';
+import { caughtUp, FOREVER_MS, holdBack, LOGGED, linkedSites, SINGLE, send } from './linked-sites.js';
 
 const COUNT = 600;
 const SITE = { ...SINGLE, ...LOGGED };
@@ -71,3 +71,17 @@ for (const { add, element, list, removal } of sampledVariants(KEY_REMOVALS, 3)) 
     }
   });
 }
+
+test.serial('the fields that a conversion has overwritten stay deleted if its header never arrives', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const [area, a, b] = await linkedSites([SITE, SITE]);
+  await send(a, 'hset k old 1');
+  await caughtUp(a, b);
+  const release = holdBack((address) => !isElement(address));
+  t.teardown(release);
+  await send(a, `hset k old 2 ${many('% 1', 'a')}`);
+  await a.advance(1_000);
+  area.cut(a, b, FOREVER_MS);
+  for (const line of ['del k', 'hset k small 1', `hset k ${many('% 1', 'b')}`]) await send(b, line);
+  t.is(await send(b, 'hlen k'), `:${COUNT + 1}`);
+});

@@ -83,6 +83,7 @@ async function growAndJoin(side: Side, sibling: Collection): Promise<{ grown: El
     deferred: [],
     hasEntries: false,
     withEntries: [],
+    overwritten: new Map(),
     removed: undefined,
   };
   const { header: head } = succeeded(await world.timers.until(growth.grow(growing, side.nextDot())));
